@@ -101,7 +101,7 @@ func (c *console) review(v *visit, id string) (*nodepb.Review, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(r.GetReviews()) != 1 || r.GetReviews()[0].GetId() != id { // an earlier build ignores the ID
+	if len(r.GetReviews()) != 1 || r.GetReviews()[0].GetId() != id { // an empty ID lists all
 		return nil, refusedFor(review.ErrUnknown)
 	}
 	return r.GetReviews()[0], nil

@@ -39,7 +39,6 @@ type recoverableView struct {
 	Problems []string `json:"problems"`
 }
 
-// recoverableOf gives the state "unknown" for a node of an earlier release.
 func recoverableOf(r *nodepb.Recoverability) recoverableView {
 	texts := func(notes []*nodepb.RecoveryNote) []string {
 		all := []string{}
@@ -48,7 +47,7 @@ func recoverableOf(r *nodepb.Recoverability) recoverableView {
 		}
 		return all
 	}
-	return recoverableView{cmp.Or(r.GetState(), "unknown"), r.GetAnswer().GetText(), texts(r.GetMeans()), texts(r.GetProblems())}
+	return recoverableView{r.GetState(), r.GetAnswer().GetText(), texts(r.GetMeans()), texts(r.GetProblems())}
 }
 
 func (v recoverableView) print(w io.Writer) {

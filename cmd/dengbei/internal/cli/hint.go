@@ -41,14 +41,10 @@ func (a *App) CompleteHint(err error) error {
 	if bad != nil {
 		return err
 	}
-	accounts := p.Accounts
-	if len(accounts) == 0 { // an earlier build names none; the first accounts are called as their roles
-		accounts = p.Roles
-	}
 	words := []string{p.Command()}
-	at := slices.IndexFunc(accounts, func(name string) bool { return hasAccount(target.CredentialDir, name) })
+	at := slices.IndexFunc(p.Accounts, func(name string) bool { return hasAccount(target.CredentialDir, name) })
 	if at >= 0 {
-		words = append(words, "--as", accounts[at])
+		words = append(words, "--as", p.Accounts[at])
 	}
 	file := cmp.Or(a.Target.Config, a.Env("DENGBEI_CONFIG"))
 	switch {

@@ -17,7 +17,7 @@ func cancelCommand(a *cli.App) *cobra.Command {
 		Use: "cancel ID", Short: "cancel the records of an import, so that it can be imported again; needs a second officer",
 		Long: `Cancel (注销) the records that an import has registered, once a registrar has approved. Their certificates are revoked. No file is deleted,
 and holds and secrecy answers stay. The import is then planned again, and "dengbei import start" registers its items under new numbers.
-They get back their corrections, appraised terms and added scans, once every centre runs a release after 0.5. Openings, approved access
+They get back their corrections, appraised terms and added scans. Openings, approved access
 requests, conversions and verdicts to destroy do not carry over.`,
 	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) error {
 		records, err := c.ImportChecks.Records(ctx, &nodepb.ImportRequest{Id: s.GetId()})

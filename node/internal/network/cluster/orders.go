@@ -63,12 +63,6 @@ func (s *Service) orderAbout(ctx context.Context, code string, find func(code st
 
 // proposeOrder proposes an order and returns the member after it.
 func (s *Service) proposeOrder(ctx context.Context, serverID string, c *registrypb.Command) (*nodepb.MemberStatus, error) {
-	// A leader of an earlier release counts copies that do not count.
-	dated := &registrypb.Command{Kind: c.GetKind(), AtMillis: s.ledger.Now().UnixMilli()}
-	if err := s.ledger.State().Admit(dated); errors.Is(err, registry.ErrLastCopy) {
-		return nil, err
-	}
-
 	if _, err := s.ledger.ProposeOne(ctx, c); err != nil {
 		return nil, err
 	}
