@@ -42,7 +42,10 @@ func TestPartnerThatIsBeingReplacedStillCounts(t *testing.T) {
 	})
 	submit := founder.newUnit()
 	classified := submit("classified")
-	founder.awaitCopy(classified)
+	await(t, "the partner's copy", func() bool {
+		copies, _ := founder.node().ledger.State().OffsiteCopies(founder.node().current(t, classified))
+		return len(copies) > 0
+	})
 	show := founder.approvePurge(classified)
 	waitsFor := func(text string) {
 		t.Helper()

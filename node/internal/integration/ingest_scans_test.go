@@ -134,8 +134,8 @@ func TestWhatAPolicyAcceptsWithoutOCR(t *testing.T) {
 	c.acceptWarnings(t)
 	const types, body = "<Types/>", "<document><body><p><t>通知</t></p></body></document>"
 	const ruled = "BT /F 16 Tf 72 400 Td <901A77E5> Tj ET 72 600 450 2 re f "
-	pdfOutline := "72 780 m " + strings.Repeat("75 785 80 790 85 780 c 80 775 75 770 72 780 c ", 15) + "f"
-	ofdOutline := `<ofd:PathObject Boundary="20 10 9 9"><ofd:AbbreviatedData>M 0 0 ` + strings.Repeat("Q 2 2 5 0 Q 2 5 0 0 ", 15) + "C</ofd:AbbreviatedData></ofd:PathObject>"
+	pdfOutline := "72 780 m " + strings.Repeat("75 785 80 790 85 792 c 80 775 75 770 72 780 c ", 15) + "f"
+	ofdOutline := `<ofd:PathObject Boundary="20 10 9 9"><ofd:AbbreviatedData>M 0 0 ` + strings.Repeat("Q 2 2 5 5 Q 2 5 0 0 ", 15) + "C</ofd:AbbreviatedData></ofd:PathObject>"
 	for name, tt := range map[string]struct {
 		content string
 		want    intake.Phase
