@@ -54,8 +54,13 @@ func (p problem) doubtsFormat() bool {
 
 // leavesUnidentified reports a file of no known format. One that is known only by an ending which any data can have counts too.
 func (p problem) leavesUnidentified(name string) bool {
-	isGeneric := slices.Contains([]string{".bin", ".dat", ".data", ".db", ".img", ".out", ".raw", ".tmp"}, strings.ToLower(path.Ext(name)))
+	isGeneric := path.Ext(name) != "" && HasGenericEnding(name)
 	return p.code == "format_unknown" || isGeneric && p.doubtsFormat() && p.code != "format_extension"
+}
+
+// HasGenericEnding reports a name without an ending, or with one that any data can have.
+func HasGenericEnding(name string) bool {
+	return slices.Contains([]string{"", ".bin", ".dat", ".data", ".db", ".img", ".out", ".raw", ".tmp"}, strings.ToLower(path.Ext(name)))
 }
 
 // Extent is how much was looked at for an item.

@@ -21,6 +21,10 @@ func mayBeDump(r *intake.Record, f intake.File) bool {
 	return dump.MayBe(f.Path, f.SizeBytes, len(r.Files) <= dump.FewFiles && !strings.Contains(f.Path, "/"))
 }
 
+func isWorthChecking(r *intake.Record, f intake.File) bool {
+	return dump.IsWorthChecking(f.Path, f.SizeBytes, len(r.Files) <= dump.FewFiles)
+}
+
 // addDumps says under item 2-7 what the dumps among the files may lack. One that has broken off, or whose marks prove nothing, leaves
 // the submission to an officer. Unlike a stream it is not refused, since it may be all that is left of a database.
 func addDumps(ctx context.Context, p *fournature.Package) error {
@@ -46,6 +50,12 @@ func addDumps(ctx context.Context, p *fournature.Package) error {
 	p.Unidentified = func(record int, name string, sizeBytes int64) *fournature.Finding {
 		isOpen := !found.judged[recordFile{record, name}] && !dump.IsName(name) && dump.MayBe(name, sizeBytes, true)
 		if !isOpen || !isUndescribed(&records[record]) {
+			return nil
+		}
+
+		// Beside documents, an ending of its own is that of a program which nobody here knows.
+		isDocument := func(f intake.File) bool { return dump.IsOfficeDocument(f.Path) }
+		if !fournature.HasGenericEnding(name) && slices.ContainsFunc(records[record].Files, isDocument) {
 			return nil
 		}
 		return new(finding(&delivery.Fault{Code: dumpUnchecked, Path: name}, record, fournature.Open))
@@ -85,7 +95,7 @@ func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 		if path.Ext(f.Path) == ".log" {
 			logs = append(logs, f.Path)
 		}
-		if !mayBeDump(d.record, f) || d.joined[f.Path] || all.warnings >= fournature.MaxFindings {
+		if !isWorthChecking(d.record, f) || d.joined[f.Path] || all.warnings >= fournature.MaxFindings {
 			continue
 		}
 

@@ -211,6 +211,8 @@ func TestWhatIsNotUnderstoodDoesNotCountAsComplete(t *testing.T) {
 		"a whole dump and its notes": {"", "社保库", files{"a.sql": whole, "a.log": "ok\n", "a.sql.md5": "0\n", "说明.txt": "每夜导出"}, ""},
 		"documents":                  {"", "", files{"通知.txt": "通知", "名册.csv": rows, "a.log.gz": gzipped(t, "ok\n")}, ""},
 		"a catalogued drawing":       {"table", "", files{"导出目录.csv": catalogue, "A1.xyz": noise}, ""},
+		"documents from an export":   {"", "", files{"OA导出.zip": zipped(t, files{"a.pdf": "%PDF", "说明.txt": "insert into a values (1);"})}, ""},
+		"an office's folder":         {"", "", files{"a.pdf": "%PDF", "图纸.gd": noise, "附件.xyz": noise, "通知.doc.bak": noise, "b.dat": noise}, "b.dat"},
 	} {
 		p := packageOf(tt.form, tt.give)
 		p.Submission.Series = tt.series
@@ -224,6 +226,23 @@ func TestWhatIsNotUnderstoodDoesNotCountAsComplete(t *testing.T) {
 		}
 		if got := strings.Join(unchecked, " "); got != tt.want || !contentItem(report).Routine() && tt.want != "" {
 			t.Errorf("%s: unchecked are %q, routine: %t; want %q, and nothing held up", name, got, contentItem(report).Routine(), tt.want)
+		}
+	}
+}
+
+func TestDataThatHasBrokenOffWaitsUnderAnyName(t *testing.T) {
+	header := []byte("SQLite format 3\x00\x02\x00" + strings.Repeat("\x00", 82)) // pages of 512 bytes
+	header[31] = 20
+	database := string(header) + strings.Repeat("\x00", 20*512-len(header))
+	text := "-- MySQL dump 10.13\nCREATE TABLE `a` (`i` int);\n" + strings.Repeat("INSERT INTO a VALUES (1);\n", 200) + "-- Dump completed\n"
+	rows := "\ufeff[" + strings.Repeat(`{"name": "]}\"]"},`, 200) + "{}]\n"
+
+	for name, whole := range (files{"hr.db": database, "2027/hr.sqlite": database, "hr.txt": text, "2027/hr_0105": text, "hr.json": rows}) {
+		for content, cut := range map[string]bool{whole: false, whole[:len(whole)/2]: true} {
+			alone, packed := files{name: content}, files{"a.zip": zipped(t, files{name: content})}
+			if hasDumpFault(t, "", alone) != cut || hasDumpFault(t, "", packed) != cut {
+				t.Errorf("%s of %d bytes: want it to wait: %t", name, len(content), cut)
+			}
 		}
 	}
 }

@@ -139,9 +139,16 @@ func (c *check) plain(from io.Reader) (End, error) {
 
 	head, _ := in.Peek(headBytes) // an error comes again
 	isForeign := len(head) > 0 && (opaqueName.MatchString(c.Name) || foreignDump.Match(head))
+	if cut, err := isCutDataFile(c.Name, in); err != nil {
+		return None, err
+	} else if cut {
+		return Cut, nil
+	}
 
 	rest, err := c.text(in)
 	switch end = max(end, rest); {
+	case end <= Unchecked && !c.Piped && !IsName(c.Name) && isNote(c.Name, c.SizeBytes): // it may quote a dump
+		end = None
 	case end == None && IsName(c.Name):
 		end = c.unmarked()
 	case end == None && isForeign:

@@ -33,9 +33,9 @@ func (all *members) add(m unpack.Member) error {
 
 	name := path.Clean(unpack.CleanName(m.Name))
 	all.files, all.lastEmpty = all.files+1, m.SizeBytes == 0 && IsName(name)
-	if MayBe(name, m.SizeBytes, all.files <= FewFiles) {
+	if amongFew := all.files <= FewFiles; IsWorthChecking(name, m.SizeBytes, amongFew) {
 		end, err := all.of.member(File{Name: name, SizeBytes: m.SizeBytes, Content: m.Content, Directories: &all.directories})
-		all.hasOther = all.hasOther || end == None && m.SizeBytes > 0 && !inDirectory(name)
+		all.hasOther = all.hasOther || end == None && m.SizeBytes > 0 && !inDirectory(name) && MayBe(name, m.SizeBytes, amongFew)
 		return err
 	}
 
