@@ -77,6 +77,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	})
 	add(alarm.Diverged, s.Witnessing.Complaints)
 	add(alarm.PeerPutBack, s.Witnessing.OtherHistories)
+	add(alarm.Withheld, s.Witnessing.AwaitsOfficer)
 	add(alarm.PeerBuild, s.Upgrade.Alarms)
 	addAt(alarm.CatchUp, s.CatchUp.Alarms)
 	add(alarm.Clock, s.Cluster.ClockAlarms)

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/metrics"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
@@ -149,6 +150,9 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 	return func(reply any, err error) error {
 		if err = end(reply, err); err == nil {
 			n.publishChange(c)
+		}
+		if err == nil && declaration.Has(c.Method, nodepb.MethodRule_RESTRICTS) {
+			n.services.Witnessing.LeaveProof()
 		}
 		n.metrics.Call(c.Method, err, time.Since(began))
 		return err

@@ -6,13 +6,16 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
+	"dengbei/node/config"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
 
@@ -239,4 +242,56 @@ func TestNewMemberDoesNotEndTheWait(t *testing.T) {
 	wantRefusal(t, "giving out after a further start", founder.givesOut(), "witness.unwitnessed")
 	founder.ruleOutRollback()
 	fixture.Must(t, founder.givesOut())
+}
+
+// The copy is of a running server, from before it has noticed the outage.
+func TestSnapshotFromThePartnersOutageAsksAnOfficer(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	rec := founder.newUnit()("classified")
+	await(t, "the heartbeats", func() bool { return partner.heartbeatAt(founder) != nil && founder.heartbeatAt(partner) != nil })
+
+	partner.stop()
+	positions, err := os.ReadFile(datadir.Positions.Path(founder.cfg))
+	fixture.Must(t, err)
+	snapshot := founder.snapshot()
+	_, err = founder.block(rec)
+	fixture.Must(t, err)
+
+	fixture.Must(t, os.WriteFile(datadir.Positions.Path(config.Config{DataDir: snapshot}), positions, 0o600))
+	founder.putBack(snapshot)
+	founder.stop() // which must not make it look like an orderly stop
+	founder.start()
+	partner.start()
+	founder.awaitExchange(partner)
+	wantRefusal(t, "giving out", founder.givesOut(), "witness.unwitnessed")
+	if len(founder.node().services.Witnessing.AwaitsOfficer()) == 0 {
+		t.Error("no alarm says that an officer is asked")
+	}
+
+	founder.ruleOutRollback()
+	fixture.Must(t, founder.givesOut())
+}
+
+func TestRestrictionLeavesProofBeforeItsCallReturns(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	rec := founder.newUnit()("classified")
+	founder.awaitExchange(partner)
+	n := founder.node()
+
+	end, err := n.oversee(rpc.Call{Method: nodepb.Purges_Block_FullMethodName, Caller: rpc.CallerOf(founder.asRegistrar())}, nil)
+	fixture.Must(t, err)
+	before := n.raft.LastApplied().Index
+	fixture.Must(t, end(founder.block(rec)))
+
+	evidence, err := witnessing.Server{Service: partner.node().services.Witnessing}.Evidence(t.Context(), &nodepb.ServerEvidenceRequest{ServerId: n.serverID})
+	fixture.Must(t, err)
+	if !slices.ContainsFunc(evidence.GetPositions(), func(p *nodepb.SignedPosition) bool { return p.GetIndex() > before }) {
+		t.Errorf("the partner keeps %v; want a position after %d", evidence.GetPositions(), before)
+	}
 }

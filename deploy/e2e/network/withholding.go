@@ -43,7 +43,8 @@ func (c *Centre) vouchIfAlone(ctx context.Context) {
 	}
 	if slices.ContainsFunc(others, (*Centre).Running) {
 		asked, _ := c.Operator.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
-		if ranAlone := asked.GetUnwitnessed() && asked.GetSeenLaterBy() == ""; !ranAlone {
+		mayBeAsked := asked.GetUnwitnessed() || asked.GetUnconfirmed() && len(others) == 1 // when its partner answers
+		if !mayBeAsked || asked.GetSeenLaterBy() != "" {
 			return
 		}
 	}

@@ -46,6 +46,7 @@ const (
 	Forged      Kind = "forged"
 	Certificate Kind = "certificate"
 	Uncertified Kind = "uncertified"
+	Withheld    Kind = "withheld"
 	Logbook     Kind = "logbook"
 	Strangers   Kind = "strangers"
 	Rollback    Kind = "rollback"
@@ -133,6 +134,7 @@ var kinds = map[Kind]struct {
 	Overrun:     {Warning, Copies},
 	Timestamp:   {Warning, Network},
 	Uncertified: {Warning, Network},
+	Withheld:    {Warning, Node},
 	CatchUp:     {Warning, Network},
 	Undeleted:   {Warning, Records},
 	Volume:      {Critical, Records},

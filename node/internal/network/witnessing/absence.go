@@ -1,6 +1,7 @@
 package witnessing
 
 import (
+	"slices"
 	"time"
 
 	"dengbei/node/nodepb"
@@ -43,6 +44,41 @@ func (s *Service) heedClock(member *nodepb.WitnessState) {
 	s.confirmation.answered = now
 	if !s.confirmation.absent {
 		s.lastContact = now
+	}
+}
+
+// heedPartnersOutage asks an officer, however short the absence, if this server has crashed and its only partner was off too. Two
+// servers seldom fail together, and a snapshot from the partner's outage looks just like that.
+func (s *Service) heedPartnersOutage(id string, partner *nodepb.WitnessState) {
+	before := s.kept.of(id).Heartbeat
+	wasOff := before != nil && before.GetRun() != partner.GetHeartbeat().GetRun()
+
+	s.mu.Lock()
+	s.noticeResume()
+	c := &s.confirmation
+	isOnlyPartner := len(c.members) == 2 && slices.Contains(c.members, id)
+	asks := wasOff && isOnlyPartner && c.isUnexplainedCrash()
+	c.RanAlone = c.RanAlone || asks
+	s.mu.Unlock()
+
+	if asks {
+		s.storeQuestion()
+	}
+}
+
+func (c confirmation) isUnexplainedCrash() bool { return c.crashed && c.awaited && !c.ruledOut }
+
+// noteOrderlyStop comes after the last heartbeat. A crash that nobody has explained yet stays on the disk.
+func (s *Service) noteOrderlyStop() {
+	s.mu.Lock()
+	explained := s.callWait > 0 && !s.confirmation.isUnexplainedCrash()
+	s.mu.Unlock()
+	if !explained {
+		return
+	}
+
+	if err := s.kept.change(s.c.ServerID, func(k *kept) { k.EndedRun = k.Heartbeat.GetRun() }); err != nil {
+		s.c.Log.Debug("the next start will take this stop for a crash", "err", err)
 	}
 }
 

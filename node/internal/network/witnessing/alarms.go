@@ -23,6 +23,14 @@ func (s *Service) Complaints() (all []error) {
 	return all
 }
 
+// AwaitsOfficer returns why this server gives nothing out until an officer answers. Nobody may be at the console to see the task.
+func (s *Service) AwaitsOfficer() []error {
+	if is, _ := s.Unwitnessed(); !is || s.Stopped() != nil {
+		return nil
+	}
+	return []error{message.New("witness.unwitnessed")}
+}
+
 // HasOtherHistory reports whether a member says that it was put back, or is refused as the leader.
 func (s *Service) HasOtherHistory(serverID string) bool {
 	return s.kept.of(serverID).PutBack || serverID == s.c.Raft.RefusedLeader()

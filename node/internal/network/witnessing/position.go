@@ -49,6 +49,17 @@ func (s *Service) SignLastPosition(old *keyring.SigningKeys) error {
 	return s.kept.change(s.c.ServerID, func(k *kept) { k.add(p) })
 }
 
+// LeaveProof gives the witnesses in reach this server's position before a restriction's call returns. Until the next round, a rollback
+// would otherwise leave them nothing to show.
+func (s *Service) LeaveProof() {
+	if s.Closed() != nil { // a new position could replace the proof of an earlier rollback
+		return
+	}
+	if err := s.leavePositions(s.running); err != nil {
+		s.c.Log.Debug("the next round leaves this server's position", "err", err)
+	}
+}
+
 // leavePositions gives each witness that has answered the positions that it lacks: the present one, and the last under earlier keys.
 func (s *Service) leavePositions(ctx context.Context) error {
 	keys, err := s.c.Keys.Signing()

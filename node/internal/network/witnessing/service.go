@@ -112,6 +112,7 @@ func (s *Service) Close() error {
 	s.mu.Unlock()
 
 	s.asking.Wait()
+	s.noteOrderlyStop()
 	return nil
 }
 

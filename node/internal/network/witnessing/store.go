@@ -30,6 +30,7 @@ type kept struct {
 	Heartbeat *nodepb.Heartbeat `json:"heartbeat,omitempty"` // the newest
 	Question  question          `json:"question,omitzero"`   // only of this server
 	Contact   contact           `json:"contact,omitzero"`    // likewise
+	EndedRun  uint64            `json:"ended_run,omitempty"` // likewise: the last run that was stopped in good order
 }
 
 // covers reports whether a position under the same key is kept that is as new.

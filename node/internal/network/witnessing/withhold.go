@@ -33,6 +33,7 @@ type confirmation struct {
 	members  []string // of that time; a later one knows only what this server has told it
 	question          // only an officer can answer it
 	absent   bool     // no member had answered for long before, which only an officer can explain too
+	crashed  bool     // its disk shows no orderly stop, like a snapshot of a running server
 	answered contact  // the last answer since
 	ruledOut bool     // an officer has said that it was not put back
 }
@@ -45,7 +46,8 @@ func (s *Service) awaitConfirmation() {
 		return
 	}
 	members, _ := s.memberIDs()
-	s.confirmation = confirmation{awaited: s.hasOthers(), members: members, question: s.kept.of(s.c.ServerID).Question}
+	own := s.kept.of(s.c.ServerID)
+	s.confirmation = confirmation{awaited: s.hasOthers(), members: members, question: own.Question, crashed: own.Heartbeat.GetRun() != own.EndedRun}
 	s.confirmation.absent = s.confirmation.awaited && s.lastContact.isLongAgo()
 }
 
@@ -73,6 +75,7 @@ func (s *Service) awaitsBesideNewMember() bool {
 // noteAnswer comes after all else that a member has about this server was taken in.
 func (s *Service) noteAnswer(id string, e *nodepb.ServerEvidence) {
 	s.heedHeartbeat(id, e)
+	s.heedPartnersOutage(id, e.GetWitness())
 	s.note(id, func(w *witness) {
 		w.contradicts = e.GetRefusedAsLeader()
 		if !w.contradicts && slices.Contains(s.confirmation.members, id) {
