@@ -150,6 +150,7 @@ type Heartbeat struct {
 	Run             uint64                 `protobuf:"varint,1,opt,name=run,proto3" json:"run,omitempty"`                                                // drawn at each start and resume
 	Count           uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`                                            // goes on across runs
 	WithdrawalsWait bool                   `protobuf:"varint,3,opt,name=withdrawals_wait,json=withdrawalsWait,proto3" json:"withdrawals_wait,omitempty"` // it has withdrawn approvals or openings that neither the registry nor a member has
+	Process         uint64                 `protobuf:"varint,4,opt,name=process,proto3" json:"process,omitempty"`                                        // random; unlike the run, a resume leaves it as it is
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -203,6 +204,13 @@ func (x *Heartbeat) GetWithdrawalsWait() bool {
 		return x.WithdrawalsWait
 	}
 	return false
+}
+
+func (x *Heartbeat) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
 }
 
 type PartRequest struct {
@@ -907,11 +915,12 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x13recovered_at_millis\x18\x04 \x01(\x03R\x11recoveredAtMillis\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x1c\n" +
 	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x13\n" +
-	"\x11KeepPositionReply\"^\n" +
+	"\x11KeepPositionReply\"x\n" +
 	"\tHeartbeat\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\x04R\x03run\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12)\n" +
-	"\x10withdrawals_wait\x18\x03 \x01(\bR\x0fwithdrawalsWait\"\r\n" +
+	"\x10withdrawals_wait\x18\x03 \x01(\bR\x0fwithdrawalsWait\x12\x18\n" +
+	"\aprocess\x18\x04 \x01(\x04R\aprocess\"\r\n" +
 	"\vPartRequest\"E\n" +
 	"\tPartReply\x128\n" +
 	"\theartbeat\x18\x01 \x01(\v2\x1a.dengbei.node.v1.HeartbeatR\theartbeat\"_\n" +

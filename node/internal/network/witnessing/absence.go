@@ -51,7 +51,7 @@ func (s *Service) heedClock(member *nodepb.WitnessState) {
 // servers seldom fail together, and a snapshot from the partner's outage looks just like that.
 func (s *Service) heedPartnersOutage(id string, partner *nodepb.WitnessState) {
 	before := s.kept.of(id).Heartbeat
-	wasOff := before != nil && before.GetRun() != partner.GetHeartbeat().GetRun()
+	wasOff := before != nil && before.GetProcess() != partner.GetHeartbeat().GetProcess()
 
 	s.mu.Lock()
 	s.noticeResume()

@@ -57,7 +57,7 @@ func (s *Service) beatIfDue() {
 // beat returns a new heartbeat, or nil if it was not stored. After a restart, one that is not on the disk would look like a rollback.
 func (s *Service) beat() *nodepb.Heartbeat {
 	r := s.currentRun()
-	next := &nodepb.Heartbeat{Run: r.id, WithdrawalsWait: s.c.Outbox.HasWithdrawals()}
+	next := &nodepb.Heartbeat{Run: r.id, Process: s.process, WithdrawalsWait: s.c.Outbox.HasWithdrawals()}
 	err := s.kept.change(s.c.ServerID, func(k *kept) {
 		next.Count = max(k.Heartbeat.GetCount(), r.explained) + 1
 		k.Heartbeat = next
@@ -77,7 +77,7 @@ func (s *Service) beat() *nodepb.Heartbeat {
 
 // keepHeartbeat stores a member's newest heartbeat. The lower ones of a server that was put back leave the evidence as it is.
 func (s *Service) keepHeartbeat(id string, shown *nodepb.Heartbeat) {
-	if shown == nil || shown.GetCount() > maxHeartbeats {
+	if shown.GetCount() == 0 || shown.GetCount() > maxHeartbeats {
 		return
 	}
 

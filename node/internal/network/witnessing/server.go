@@ -2,6 +2,7 @@ package witnessing
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -86,11 +87,12 @@ func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error)
 		return nil, err
 	}
 
+	heartbeat := cmp.Or(s.currentRun().heartbeat, &nodepb.Heartbeat{Process: s.process}) // a new run has none yet
 	k := s.kept.of(serverID)
 	loss, err := s.NoticeOf(serverID)
 	return &nodepb.ServerEvidence{
 		Witness: &nodepb.WitnessState{
-			PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0, Heartbeat: s.currentRun().heartbeat,
+			PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0, Heartbeat: heartbeat,
 			ClockMillis: time.Now().UnixMilli(),
 			BuildLevel:  cluster.BuildLevel(s.c.Node),
 		},

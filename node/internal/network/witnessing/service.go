@@ -5,6 +5,7 @@ package witnessing
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,8 +55,9 @@ type Config struct {
 
 // Service is this server as a witness, and before its witnesses. It is safe for concurrent use.
 type Service struct {
-	c    Config
-	kept *store
+	c       Config
+	kept    *store
+	process uint64 // see [nodepb.Heartbeat]
 
 	running context.Context // bounds the questions that outlast their callers
 	end     context.CancelFunc
@@ -92,7 +94,7 @@ func Open(c Config) (*Service, error) {
 		return nil, err
 	}
 
-	s := &Service{c: c, kept: kept, witnesses: map[string]*witness{}, nonces: map[nonce]bool{}, changed: make(chan struct{})}
+	s := &Service{c: c, kept: kept, process: rand.Uint64(), witnesses: map[string]*witness{}, nonces: map[nonce]bool{}, changed: make(chan struct{})}
 	s.lastContact = kept.of(c.ServerID).Contact
 	if err := s.resumeStop(); err != nil {
 		return nil, err
