@@ -42,13 +42,24 @@ func (c *Centre) vouchIfAlone(ctx context.Context) {
 		return
 	}
 	if slices.ContainsFunc(others, (*Centre).Running) {
-		asked, _ := c.Operator.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
-		mayBeAsked := asked.GetUnwitnessed() || asked.GetUnconfirmed() && len(others) == 1 // when its partner answers
-		if !mayBeAsked || asked.GetSeenLaterBy() != "" {
+		asked := c.questionAfterStart(ctx, len(others) == 1)
+		if ranAlone := asked.GetUnwitnessed() && asked.GetSeenLaterBy() == ""; !ranAlone {
 			return
 		}
 	}
 
 	// A release does not know the method, and a stopped server refuses it. What a test asks next shows any other failure.
 	_, _ = c.Operator.Rollbacks.RuleOut(ctx, &nodepb.RuleOutRollbackRequest{})
+}
+
+// questionAfterStart waits a moment in a pair, where only the partner's answer shows whether an officer is asked.
+func (c *Centre) questionAfterStart(ctx context.Context, inPair bool) (asked *nodepb.RollbackReply) {
+	for range 30 {
+		asked, _ = c.Operator.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
+		if awaitsAnswer := asked.GetUnconfirmed() && !asked.GetUnwitnessed(); !inPair || !awaitsAnswer {
+			break
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return asked
 }
