@@ -33,6 +33,8 @@ type Centre struct {
 	Password   string        // of all its officers
 	Registrant *Registrant   // a unit of this centre
 
+	PutBack bool // it starts from a snapshot, so its operator does not say otherwise
+
 	network *Network
 	log     string
 
@@ -123,7 +125,7 @@ func (c *Centre) start(ctx context.Context) error {
 	if c.Operator, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Operator)); err == nil {
 		c.Registrar, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Registrar))
 	}
-	if err == nil {
+	if err == nil && !c.PutBack {
 		c.vouchIfAlone(ctx)
 	}
 	return err

@@ -56,7 +56,9 @@ func (w *world) putBack(m image) {
 		p.password = password
 	}
 	c.endSessions()
+	c.PutBack = true
 	w.restart(c)
+	c.PutBack = false
 	w.touched.all = true
 }
 
