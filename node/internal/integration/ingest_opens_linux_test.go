@@ -51,7 +51,7 @@ func TestTheChecksOfAnInspectionShareOneRead(t *testing.T) {
 		{"元数据.xml", "<a><题名>通知</题名></a>", true, false, 1},
 		// OCR takes its turns before the other checks, with a read of its own.
 		{"b.tif", scanOf("机密★10年"), true, true, 2},
-		{"scan.txt", scanOf("机密★10年"), true, true, 2},
+		{"scan.txt", scanOf("机密★10年"), true, true, 3}, // among few files, its beginning may show a dump
 		{"a.html", page, true, true, 2},
 	} {
 		if tt.ocr {
