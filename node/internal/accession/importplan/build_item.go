@@ -174,7 +174,7 @@ func (b *builder) judge(d *draft) error {
 		d.state = Missing
 		d.note(KindGone, nil)
 	default:
-		if err := b.noteLackingLabel(d); err != nil {
+		if err := b.stateLackingLabel(d); err != nil {
 			return err
 		}
 		return b.judgeRegistered(d)

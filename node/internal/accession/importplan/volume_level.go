@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/status/message"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/text/typed"
@@ -199,15 +199,24 @@ func (r *row) inheritLabel(it *delivery.Item) {
 	it.Metadata = append(it.Metadata, label)
 }
 
-// noteLackingLabel lists a registered item that has never had the label of its volume. The cells of volumes are not compared otherwise.
-func (b *builder) noteLackingLabel(d *draft) error {
+// stateLackingLabel makes the label of a volume the row's own if its item was registered without it, so that a take-over gives it that.
+// The cells of volumes are not compared otherwise.
+func (b *builder) stateLackingLabel(d *draft) error {
 	if d.inherited&^secretLevel == 0 {
 		return nil
 	}
 
 	v, err := b.versionsOf(d)
-	if v != nil && (!v.First.Restricted && !v.Now.Restricted || d.fields.TradeSecret && !v.First.TradeSecret && !v.Now.TradeSecret) {
-		d.accepted = append(d.accepted, NewProblem(KindUnchecked, "", message.New("import_plan.volume_label")))
+	if v == nil || !(itemlist.Label{Restricted: true, TradeSecret: d.fields.TradeSecret}).StricterThan(itemlist.LabelOf(v.First)) {
+		return err
 	}
+
+	label := intake.Element{Name: fieldLevel, Value: "内部"}
+	if d.fields.TradeSecret {
+		label.Value = "商业秘密"
+	}
+	key := d.ownKey // that of a row without a code depends on its elements
+	d.setDescription(append(slices.DeleteFunc(slices.Clone(d.metadata), named(fieldLevel)), label))
+	d.ownKey = key
 	return err
 }
