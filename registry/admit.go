@@ -160,6 +160,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitCode(k.KeepWork.GetAuthority())
 	case *registrypb.Command_FinishWork:
 		return s.admitCode(k.FinishWork.GetAuthority())
+	case *registrypb.Command_LinkItems:
+		return s.admitCode(k.LinkItems.GetAuthority())
 	case *registrypb.Command_BlockRecord:
 		return first(s.admitCode(k.BlockRecord.GetAuthority()), admitSealed(k.BlockRecord.GetSealed()))
 	case *registrypb.Command_DecidePurge:

@@ -213,6 +213,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.keepWork(k.KeepWork)
 	case *registrypb.Command_FinishWork:
 		return t.finishWork(k.FinishWork)
+	case *registrypb.Command_LinkItems:
+		return t.linkItems(k.LinkItems)
 	case *registrypb.Command_BlockRecord:
 		return t.blockRecord(k.BlockRecord)
 	case *registrypb.Command_DecidePurge:

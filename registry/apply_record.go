@@ -92,6 +92,9 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 	if refused := t.checkPredecessors(c); refused.Reject != RejectNone {
 		return refused
 	}
+	if refused := t.checkSubmittedLinks(c); refused.Reject != RejectNone {
+		return refused
+	}
 	scanned, refused := t.scanned(c)
 	if refused.Reject != RejectNone {
 		return refused
@@ -136,6 +139,9 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		t.addRecord(rec, o.number(uint32(i)))
 	}
 	t.supersede(c, amended, r)
+	for _, x := range c.GetLinks() {
+		t.storeLinks(t.record(r.Records[x.GetRecord()].Seq), x)
+	}
 	t.set(done, o.encode())
 	return r
 }

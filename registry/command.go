@@ -81,6 +81,9 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_RegisterSubmission:
 		n := unknownIn(k.RegisterSubmission, k.RegisterSubmission.GetManifest(), k.RegisterSubmission.GetImport(), k.RegisterSubmission.GetScanOf())
 		n = max(n, unknownInEach(k.RegisterSubmission.GetPredecessors()))
+		for _, x := range k.RegisterSubmission.GetLinks() {
+			n = max(n, unknownInLinks(x))
+		}
 		for _, r := range k.RegisterSubmission.GetRecords() {
 			n = max(n, unknownIn(r))
 			if a := r.GetAmendment(); a != nil {
@@ -194,6 +197,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(k.KeepWork), unknownInEach(k.KeepWork.GetItems()))
 	case *registrypb.Command_FinishWork:
 		return unknownIn(k.FinishWork)
+	case *registrypb.Command_LinkItems:
+		return max(unknownIn(k.LinkItems), unknownInLinks(k.LinkItems.GetLinks()))
 	case *registrypb.Command_BlockRecord:
 		return unknownIn(k.BlockRecord)
 	case *registrypb.Command_DecidePurge:
@@ -236,6 +241,10 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.PutRestore)
 	}
 	return 0
+}
+
+func unknownInLinks(x *registrypb.ItemLinks) protowire.Number {
+	return max(unknownIn(x), unknownInEach(x.GetLinks()))
 }
 
 func unknownInMember(m *registrypb.Member) protowire.Number {

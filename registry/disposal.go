@@ -25,6 +25,7 @@ const (
 
 	maxSealedAppraisal = 128 << 10
 	maxHolds           = 64 // of one record, with those that were lifted
+	maxItemHolds       = 256
 	witnesses          = 2
 )
 
@@ -71,7 +72,7 @@ func (t *tx) putAppraisal(c *registrypb.Appraisal) Result {
 		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() {
 			return refuse(RejectUnknownRecord, "appraisal by %s of position %d", c.GetAuthority(), x.GetSeq())
 		}
-		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || mayBeDoomed(r)}); refused.Reject != RejectNone {
+		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || t.mayBeDoomed(r)}); refused.Reject != RejectNone {
 			return refused
 		}
 	}
@@ -164,6 +165,18 @@ func holdOf(r *registrypb.Record, id []byte) *registrypb.HoldRecord {
 	return r.GetHolds()[i]
 }
 
+// HasRoomForHold reports whether a record takes another hold of items, or of all of it. The former never use up the latter's room.
+func HasRoomForHold(r *registrypb.Record, ofItems bool) bool {
+	counts := map[bool]int{}
+	for _, h := range r.GetHolds() {
+		counts[len(h.GetItems()) > 0]++
+	}
+	if ofItems {
+		return counts[true] < maxItemHolds
+	}
+	return counts[false] < maxHolds
+}
+
 func (t *tx) holdRecord(c *registrypb.HoldRecord) Result {
 	r, refused := t.toHold(c.GetCentre(), c.GetSeq(), c.GetId(), c.GetSealed())
 	if refused.Reject != RejectNone {
@@ -175,7 +188,8 @@ func (t *tx) holdRecord(c *registrypb.HoldRecord) Result {
 	if refused := step(r, life.Hold, nil); refused.Reject != RejectNone {
 		return refused
 	}
-	if len(r.GetHolds()) == maxHolds || c.GetHeldAtMillis() != 0 || c.GetLifting() != nil || c.GetLiftedAtMillis() != 0 {
+	validItems := slices.IsSorted(c.GetItems()) && !slices.Contains(c.GetItems(), 0) && len(c.GetItems()) <= maxAppraisedItems
+	if !HasRoomForHold(r, len(c.GetItems()) > 0) || !validItems || c.GetHeldAtMillis() != 0 || c.GetLifting() != nil || c.GetLiftedAtMillis() != 0 {
 		return refuse(RejectMalformed, "hold of record %s, which has had %d", r.GetNumber(), len(r.GetHolds()))
 	}
 	t.addHold(r, proto.CloneOf(c))
@@ -258,8 +272,8 @@ func (t *tx) checkDisposal(d *registrypb.Disposal, c *registrypb.ReleaseRecords)
 	}
 	return t.orderedRecords(c, func(r *registrypb.Record) Result {
 		listed := slices.ContainsFunc(d.GetAppraisal().GetRecords(), func(x *registrypb.Appraised) bool { return x.GetSeq() == r.GetSeq() && doomed(x) })
-		listed = listed && !(t.strict() && keptBeyond(r, t.meta.now)) && !isBeyond(ItemsKeptUntil(r), t.meta.now)
-		return step(r, life.Destroy, life.Holds{life.Appraised: listed, life.Waited: true, life.Free: !Held(r)})
+		listed = listed && !(t.strict() && keptBeyond(r, t.meta.now)) && !isBeyond(ItemsKeptUntil(r), t.meta.now) && !t.keptByVersions(r)
+		return step(r, life.Destroy, life.Holds{life.Appraised: listed, life.Waited: true, life.Free: !t.held(r)})
 	})
 }
 

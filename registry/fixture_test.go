@@ -119,6 +119,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_DeclareLoss{DeclareLoss: k}
 	case *registrypb.KeepWork:
 		c.Kind = &registrypb.Command_KeepWork{KeepWork: k}
+	case *registrypb.LinkItems:
+		c.Kind = &registrypb.Command_LinkItems{LinkItems: k}
 	case *registrypb.FinishWork:
 		c.Kind = &registrypb.Command_FinishWork{FinishWork: k}
 	case *registrypb.ExcludeItems:

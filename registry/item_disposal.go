@@ -136,7 +136,7 @@ func (t *tx) checkAppraisedItems(c *registrypb.Appraisal) Result {
 		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() || r.GetSeries() != "" || !t.isItemRoot(x) {
 			return refuse(RejectUnknownRecord, "appraisal by %s of items of position %d", c.GetAuthority(), x.GetSeq())
 		}
-		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || mayBeDoomed(r)}); refused.Reject != RejectNone {
+		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || t.mayBeDoomed(r, x.GetOrdinals()...)}); refused.Reject != RejectNone {
 			return refused
 		}
 		last = x
@@ -164,7 +164,8 @@ func (t *tx) approveItems(a *registrypb.Appraisal) {
 func (t *tx) mayDestroyItems(r *registrypb.Record, x *registrypb.AppraisedItems) Result {
 	left := ItemsToDestroy(r, x)
 	listed := len(left) > 0 && t.isItemRoot(x) && !keptBeyond(r, t.meta.now) && !isBeyond(ItemsKeptUntil(r, left...), t.meta.now)
-	return step(r, life.DestroyItems, life.Holds{life.Appraised: listed, life.Waited: true, life.Free: !Held(r)})
+	listed = listed && !t.keptByVersions(r, left...)
+	return step(r, life.DestroyItems, life.Holds{life.Appraised: listed, life.Waited: true, life.Free: !t.held(r, left...)})
 }
 
 // hasItemsLeft reports whether an order under an appraisal could still destroy items.

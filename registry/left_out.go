@@ -109,7 +109,8 @@ func (t *tx) changeLeftOut(c *registrypb.ChangeLeftOut) Result {
 		return refuse(RejectUnknownRecord, "left-out items of position %d at %s", c.GetSeq(), c.GetAuthority())
 	}
 	superseded := r.GetEnded().GetKind() == uint32(tlog.LeafSupersession)
-	if !superseded || len(c.GetId()) != eventIDBytes || len(c.GetItems()) == 0 || !mayLeaveOut(r, c.GetItems()) {
+	keepsItems := superseded || len(r.GetLeftOut()) > 0 // as reinstated scans do
+	if !keepsItems || len(c.GetId()) != eventIDBytes || len(c.GetItems()) == 0 || !mayLeaveOut(r, c.GetItems()) {
 		return refuse(RejectMalformed, "left-out items of record %s", r.GetNumber())
 	}
 	if !t.signed(c.GetAuthority(), t.meta.size, LeftOutStatement(t.net.GetOrigin(), c), c.GetSignature()) {
@@ -132,7 +133,7 @@ func (t *tx) changeLeftOut(c *registrypb.ChangeLeftOut) Result {
 		if len(r.GetLeftOut()) > 0 || r.GetWithdrawnAtMillis() != 0 { // a replay must not undo a withdrawal
 			return Result{Existing: true}
 		}
-		r.LeftOut = c.GetItems()
+		r.LeftOut = withoutRanges(c.GetItems(), rangesOfLinks(r.GetContinuedBy()))
 	}
 
 	t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))

@@ -33,6 +33,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesClockLevel(c) {
 		return clockLevel
 	}
+	if usesLinks(c) {
+		return linkLevel
+	}
 	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read
 	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() {
 		return replacedRemovalLevel

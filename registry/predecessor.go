@@ -9,8 +9,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Items of a cancelled or purged record that are registered again get their terms and holds with that registration. Corrections and
-// scans follow, and nothing of the new record can be appraised for destruction until then. See docs/formats/carry-over.md.
+// Release 0.6 copied staff's work to the items that came in again. Its commands still replay; see docs/formats/links.md.
 
 // carryLevel is the level from which on staff's work outlives a record.
 const carryLevel = 8
@@ -20,8 +19,8 @@ func usesCarrying(c *registrypb.Command) bool {
 }
 
 // mayBeDoomed reports whether an appraisal may put a record, or items of it, on the destruction list.
-func mayBeDoomed(r *registrypb.Record) bool {
-	return !Held(r) && (!r.GetAwaitsWork() || r.GetEnded() != nil)
+func (t *tx) mayBeDoomed(r *registrypb.Record, ordinals ...uint32) bool {
+	return !t.held(r, ordinals...) && (!r.GetAwaitsWork() || r.GetEnded() != nil)
 }
 
 func (t *tx) checkPredecessors(c *registrypb.RegisterSubmission) Result {
@@ -137,7 +136,7 @@ func joinOrdinals(a, b []uint32) []uint32 {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// AwaitingWork returns the positions of the records, of any centre, whose items have not got back their corrections and scans.
+// AwaitingWork returns the positions of the unfinished carry-overs of release 0.6, of any centre, that have no links yet.
 func (r *Reader) AwaitingWork() (seqs []uint64, err error) {
 	err = r.at(func(db keyReader) error {
 		return scan(db, key(keyAwaitsWork), nil, func(k, _ []byte) (bool, error) {

@@ -58,8 +58,11 @@ func TestKeptWorkEndsWithTheReturnOfItsItem(t *testing.T) {
 	l.done(cmd(at, testReturn(seq, 3)))
 	wantKept(1)
 
-	finish := &registrypb.FinishWork{Authority: shangcheng, Seq: must(l.s.AwaitingWork())(t)[0]}
-	if results := l.apply(cmd(at, finish), cmd(at, finish)); results[0].Existing || !results[1].Existing || len(must(l.s.AwaitingWork())(t)) > 0 {
+	returned := func() *registrypb.Record {
+		return must(l.s.RecordsBySubmission(shangcheng, digestOf("submission", "returned")))(t)[0]
+	}
+	finish := &registrypb.FinishWork{Authority: shangcheng, Seq: returned().GetSeq()}
+	if results := l.apply(cmd(at, finish), cmd(at, finish)); results[0].Existing || !results[1].Existing || returned().GetAwaitsWork() {
 		t.Errorf("finishing twice gives %v", results)
 	}
 	wantKept(0)

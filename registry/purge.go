@@ -121,7 +121,7 @@ func (t *tx) checkPurge(c *registrypb.ReleaseRecords) ([]*registrypb.Record, Res
 		return nil, refuse(RejectDestroyed, "record %s", r.GetNumber())
 	case !Blocked(r) || p.GetApproval() == nil || !bytes.Equal(p.GetBlock().GetId(), c.GetId()):
 		return nil, refuse(RejectNotBlocked, "record %s", r.GetNumber())
-	case Held(r):
+	case t.held(r):
 		return nil, refuse(RejectHeld, "record %s", r.GetNumber())
 	case slices.ContainsFunc(terms.GetTexts(), unknown), len(c.GetRecords()) == 0 && len(terms.GetTexts()) > 0:
 		return nil, refuse(RejectMalformed, "purge of record %s: a text that it cannot blank", r.GetNumber())

@@ -56,6 +56,7 @@ func (t *tx) keepWork(c *registrypb.KeepWork) Result {
 	if p.GetPurgedAtMillis() != 0 {
 		p.LaterErasures++
 		t.releaseEarlier(r, classified, noScan)
+		t.blankEarlierWork(r, classified, noScan)
 	}
 	t.store(purgeKey(r.GetSeq()), p)
 	t.blankWork(r.GetSeq(), classified, noScan)
@@ -66,6 +67,24 @@ func (t *tx) keepWork(c *registrypb.KeepWork) Result {
 func (t *tx) purgeEarlierWork(r *registrypb.Record, p *registrypb.Purge) {
 	t.releaseEarlier(r, everyItem, everyScan)
 	t.releaseEarlier(r, classifiedIn(p), noScan)
+	t.blankEarlierWork(r, everyItem, everyScan)
+	t.blankEarlierWork(r, classifiedIn(p), noScan)
+}
+
+// blankEarlierWork blanks what purges have kept of the earlier versions of some items of a record.
+func (t *tx) blankEarlierWork(r *registrypb.Record, meant func(ordinal uint32) bool, stays func(scans uint64) bool) {
+	l := t.lineage()
+	for _, earlier := range l.Earlier(Version{Record: r}) {
+		if earlier.Record.GetPurgedAtMillis() == 0 {
+			continue
+		}
+		isContinued := func(ordinal uint32) bool {
+			return slices.ContainsFunc(l.Later(Version{Record: earlier.Record, Ordinal: int(ordinal)}), func(later Version) bool {
+				return later.Record.GetSeq() == r.GetSeq() && meant(uint32(later.Ordinal))
+			})
+		}
+		t.blankWork(earlier.Record.GetSeq(), isContinued, stays)
+	}
 }
 
 // blankWork blanks what is kept of some items of a record. The keys stay, so that [State.Erase] finds their tables.

@@ -102,7 +102,9 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	purged := must(g.s.RecordsBySubmission(shangcheng, digestOf("submission", "old")))(g.t)[2].GetSeq()
 	add(entry(cmd(started+20, &registrypb.KeepWork{Authority: shangcheng, Seq: purged, Id: testBlock(purged, "old").GetId(), Whole: true})))
 	add(entry(cmd(started+20, testReturn(purged, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
-	add(entry(cmd(started+20, &registrypb.FinishWork{Authority: shangcheng, Seq: must(g.s.AwaitingWork())(g.t)[0]})))
+	returned := must(g.s.RecordsBySubmission(shangcheng, digestOf("submission", "returned")))(g.t)[0]
+	add(entry(cmd(started+20, &registrypb.FinishWork{Authority: shangcheng, Seq: returned.GetSeq()})))
+	add(entry(cmd(started+20, testLinkItems(returned, &registrypb.ItemLink{Other: purged, First: 1, OtherFirst: 2, Count: 1, Replaces: true}))))
 	add(entry(cmd(started+20, g.copyReport(shangcheng))))
 	add(entry(cmd(started+20, testFondsName("J001", "某县劳动局"))))
 	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),

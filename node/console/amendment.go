@@ -6,6 +6,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/inspection/fournature"
 )
 
 // shownDifferences is how many the page of a submission lists above its decision.
@@ -38,4 +39,14 @@ func (c *console) compareAmendment(v *visit) error {
 	}
 	compared, err := c.Amendments.Compare(v.ctx, &nodepb.CompareAmendmentRequest{Id: v.part("id"), Offset: uint32(min(offset, math.MaxUint32))})
 	return c.show(v, "amendment", comparisonPage{compared, v.part("id")}, err)
+}
+
+// HasGuesses reports whether the report names an item of which nobody knows that a line continues it.
+func (p submissionPage) HasGuesses() bool {
+	if p.Report == nil {
+		return false
+	}
+	return slices.ContainsFunc(p.Report.Items, func(check fournature.ItemResult) bool {
+		return slices.ContainsFunc(check.Findings, func(f fournature.Finding) bool { return f.Code == fournature.CodeItemGuessed })
+	})
 }

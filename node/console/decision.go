@@ -77,6 +77,7 @@ func (c *console) confirm(v *visit) error {
 func (c *console) decide(v *visit) error {
 	req := &nodepb.DecideRequest{
 		Id: v.part("id"), Verdict: v.value("verdict"), Acknowledgement: v.value("acknowledgement"), RequireAcknowledgement: true,
+		SameItems: v.value("same-items") != "",
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.r.Form)) {
 		if item, ok := strings.CutPrefix(name, "item "); ok && v.value(name) != "" {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
@@ -27,6 +28,7 @@ type itemPage struct {
 	Views   bool // the person may look at them
 	First   *viewerPage
 	Failure *problem // why there is no first page although the person may see it
+	HoldJob string   // the path of the job that holds it or lifts that, if one applies
 }
 
 // lookAt is called only for an item that is then shown, because the node logs its first page as viewed.
@@ -39,6 +41,7 @@ func (c *console) lookAt(v *visit, id string) (*itemPage, error) {
 
 	code, _, _ := strings.Cut(x.GetRecord(), "-")
 	p := &itemPage{Is: x, Here: c.divisions(v).CentreOf(code) == c.me.GetCode()}
+	p.HoldJob = offered.ForItem(x, c.me)
 	p.Views = p.Here && len(x.GetFiles())+len(x.GetScans()) > 0 && x.GetDestroyedAtMillis() == 0 && x.GetClosed() == "" && c.may("Viewer/RecordPage")
 	if !p.Views || v.live != nil || v.r.Method == http.MethodHead || v.r.Header.Get("Sec-Purpose")+v.r.Header.Get("Purpose") != "" { // a prefetch
 		return p, nil

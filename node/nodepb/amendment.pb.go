@@ -155,6 +155,7 @@ type AmendedRecord struct {
 	// What becomes of left-out items. stay: they stay in the holdings. return: an earlier release has left them out, and a job brings them back.
 	// leave: the record is a version of a series or an annual report, or an earlier release has registered the amendment.
 	Outcome       string `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	ToCheck       uint32 `protobuf:"varint,8,opt,name=to_check,json=toCheck,proto3" json:"to_check,omitempty"` // items that are guessed or destroyed, or keep something against the amendment
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -238,16 +239,28 @@ func (x *AmendedRecord) GetOutcome() string {
 	return ""
 }
 
+func (x *AmendedRecord) GetToCheck() uint32 {
+	if x != nil {
+		return x.ToCheck
+	}
+	return 0
+}
+
 type ItemDifference struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // left_out, files_left_out, changed or added
 	Item          string                 `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"` // ID in the amended record; empty for an added one
 	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
 	Title         string                 `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
-	Closed        bool                   `protobuf:"varint,5,opt,name=closed,proto3" json:"closed,omitempty"` // the caller may not read its description, so only kind and item are given
-	Fields        []*FieldDifference     `protobuf:"bytes,6,rep,name=fields,proto3" json:"fields,omitempty"`  // the first 50
-	Files         []*FileDifference      `protobuf:"bytes,7,rep,name=files,proto3" json:"files,omitempty"`    // the first 50: left out, changed, added
-	More          uint32                 `protobuf:"varint,8,opt,name=more,proto3" json:"more,omitempty"`     // fields and files that are not listed
+	Closed        bool                   `protobuf:"varint,5,opt,name=closed,proto3" json:"closed,omitempty"`                                     // the caller may not read its description, so only kind and item are given
+	Fields        []*FieldDifference     `protobuf:"bytes,6,rep,name=fields,proto3" json:"fields,omitempty"`                                      // the first 50
+	Files         []*FileDifference      `protobuf:"bytes,7,rep,name=files,proto3" json:"files,omitempty"`                                        // the first 50: left out, changed, added
+	More          uint32                 `protobuf:"varint,8,opt,name=more,proto3" json:"more,omitempty"`                                         // fields and files that are not listed
+	Guessed       bool                   `protobuf:"varint,9,opt,name=guessed,proto3" json:"guessed,omitempty"`                                   // nobody knows that it is the same item, so it gets only the restrictions of item
+	Destroyed     bool                   `protobuf:"varint,10,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                              // item was destroyed, and would return
+	Kept          []*FieldDifference     `protobuf:"bytes,11,rep,name=kept,proto3" json:"kept,omitempty"`                                         // the first 50 elements that stay as before says, although the amendment states after
+	KeptScans     uint32                 `protobuf:"varint,12,opt,name=kept_scans,json=keptScans,proto3" json:"kept_scans,omitempty"`             // new scans that stay with it
+	FilesConflict bool                   `protobuf:"varint,13,opt,name=files_conflict,json=filesConflict,proto3" json:"files_conflict,omitempty"` // one of these takes the place of files that the amendment has changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -336,6 +349,41 @@ func (x *ItemDifference) GetMore() uint32 {
 		return x.More
 	}
 	return 0
+}
+
+func (x *ItemDifference) GetGuessed() bool {
+	if x != nil {
+		return x.Guessed
+	}
+	return false
+}
+
+func (x *ItemDifference) GetDestroyed() bool {
+	if x != nil {
+		return x.Destroyed
+	}
+	return false
+}
+
+func (x *ItemDifference) GetKept() []*FieldDifference {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+func (x *ItemDifference) GetKeptScans() uint32 {
+	if x != nil {
+		return x.KeptScans
+	}
+	return 0
+}
+
+func (x *ItemDifference) GetFilesConflict() bool {
+	if x != nil {
+		return x.FilesConflict
+	}
+	return false
 }
 
 type FieldDifference struct {
@@ -575,7 +623,7 @@ const file_node_nodepb_amendment_proto_rawDesc = "" +
 	"\arecords\x18\x01 \x03(\v2\x1e.dengbei.node.v1.AmendedRecordR\arecords\x12A\n" +
 	"\vdifferences\x18\x02 \x03(\v2\x1f.dengbei.node.v1.ItemDifferenceR\vdifferences\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\rR\n" +
-	"nextOffset\"\xca\x01\n" +
+	"nextOffset\"\xe5\x01\n" +
 	"\rAmendedRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05added\x18\x02 \x01(\rR\x05added\x12\x18\n" +
@@ -585,7 +633,8 @@ const file_node_nodepb_amendment_proto_rawDesc = "" +
 	"\n" +
 	"uncompared\x18\x06 \x01(\bR\n" +
 	"uncompared\x12\x18\n" +
-	"\aoutcome\x18\a \x01(\tR\aoutcome\"\xff\x01\n" +
+	"\aoutcome\x18\a \x01(\tR\aoutcome\x12\x19\n" +
+	"\bto_check\x18\b \x01(\rR\atoCheck\"\xb3\x03\n" +
 	"\x0eItemDifference\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04item\x18\x02 \x01(\tR\x04item\x12\x12\n" +
@@ -594,7 +643,14 @@ const file_node_nodepb_amendment_proto_rawDesc = "" +
 	"\x06closed\x18\x05 \x01(\bR\x06closed\x128\n" +
 	"\x06fields\x18\x06 \x03(\v2 .dengbei.node.v1.FieldDifferenceR\x06fields\x125\n" +
 	"\x05files\x18\a \x03(\v2\x1f.dengbei.node.v1.FileDifferenceR\x05files\x12\x12\n" +
-	"\x04more\x18\b \x01(\rR\x04more\"S\n" +
+	"\x04more\x18\b \x01(\rR\x04more\x12\x18\n" +
+	"\aguessed\x18\t \x01(\bR\aguessed\x12\x1c\n" +
+	"\tdestroyed\x18\n" +
+	" \x01(\bR\tdestroyed\x124\n" +
+	"\x04kept\x18\v \x03(\v2 .dengbei.node.v1.FieldDifferenceR\x04kept\x12\x1d\n" +
+	"\n" +
+	"kept_scans\x18\f \x01(\rR\tkeptScans\x12%\n" +
+	"\x0efiles_conflict\x18\r \x01(\bR\rfilesConflict\"S\n" +
 	"\x0fFieldDifference\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
@@ -646,15 +702,16 @@ var file_node_nodepb_amendment_proto_depIdxs = []int32{
 	3, // 1: dengbei.node.v1.AmendmentComparison.differences:type_name -> dengbei.node.v1.ItemDifference
 	4, // 2: dengbei.node.v1.ItemDifference.fields:type_name -> dengbei.node.v1.FieldDifference
 	5, // 3: dengbei.node.v1.ItemDifference.files:type_name -> dengbei.node.v1.FileDifference
-	0, // 4: dengbei.node.v1.Amendments.Compare:input_type -> dengbei.node.v1.CompareAmendmentRequest
-	6, // 5: dengbei.node.v1.Amendments.Withdraw:input_type -> dengbei.node.v1.WithdrawLeftOutRequest
-	1, // 6: dengbei.node.v1.Amendments.Compare:output_type -> dengbei.node.v1.AmendmentComparison
-	7, // 7: dengbei.node.v1.Amendments.Withdraw:output_type -> dengbei.node.v1.WithdrawLeftOutReply
-	6, // [6:8] is the sub-list for method output_type
-	4, // [4:6] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	4, // 4: dengbei.node.v1.ItemDifference.kept:type_name -> dengbei.node.v1.FieldDifference
+	0, // 5: dengbei.node.v1.Amendments.Compare:input_type -> dengbei.node.v1.CompareAmendmentRequest
+	6, // 6: dengbei.node.v1.Amendments.Withdraw:input_type -> dengbei.node.v1.WithdrawLeftOutRequest
+	1, // 7: dengbei.node.v1.Amendments.Compare:output_type -> dengbei.node.v1.AmendmentComparison
+	7, // 8: dengbei.node.v1.Amendments.Withdraw:output_type -> dengbei.node.v1.WithdrawLeftOutReply
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_amendment_proto_init() }

@@ -1415,7 +1415,7 @@ func (x *OtherCopy) GetLastAtMillis() int64 {
 
 type HoldRecordRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"` // of a record, or the ID of an item
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1527,6 +1527,7 @@ type RecordHold struct {
 	LiftingWhy     string                 `protobuf:"bytes,6,opt,name=lifting_why,json=liftingWhy,proto3" json:"lifting_why,omitempty"`
 	LiftedAtMillis int64                  `protobuf:"varint,7,opt,name=lifted_at_millis,json=liftedAtMillis,proto3" json:"lifted_at_millis,omitempty"`
 	Pending        bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"` // it counts at this node, and the registry does not have it yet
+	Subject        string                 `protobuf:"bytes,411,opt,name=subject,proto3" json:"subject,omitempty"`  // the record or item that it was entered for
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1615,6 +1616,13 @@ func (x *RecordHold) GetPending() bool {
 		return x.Pending
 	}
 	return false
+}
+
+func (x *RecordHold) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
 }
 
 var File_node_nodepb_disposal_proto protoreflect.FileDescriptor
@@ -1770,7 +1778,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"X\n" +
 	"\vRecordHolds\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x121\n" +
-	"\x05holds\x18\x02 \x03(\v2\x1b.dengbei.node.v1.RecordHoldR\x05holds\"\xf7\x01\n" +
+	"\x05holds\x18\x02 \x03(\v2\x1b.dengbei.node.v1.RecordHoldR\x05holds\"\x92\x02\n" +
 	"\n" +
 	"RecordHold\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12$\n" +
@@ -1782,7 +1790,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\vlifting_why\x18\x06 \x01(\tR\n" +
 	"liftingWhy\x12(\n" +
 	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis\x12\x19\n" +
-	"\apending\x18\x9a\x03 \x01(\bR\apending2\xec\x06\n" +
+	"\apending\x18\x9a\x03 \x01(\bR\apending\x12\x19\n" +
+	"\asubject\x18\x9b\x03 \x01(\tR\asubject2\xec\x06\n" +
 	"\tDisposals\x12i\n" +
 	"\x03Due\x12\".dengbei.node.v1.DueRecordsRequest\x1a .dengbei.node.v1.DueRecordsReply\"\x1c\u0083\x1c\x15\n" +
 	"\x02\x06\a\x12\x01\x02\x18\x02\"\n" +

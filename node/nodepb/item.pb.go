@@ -65,6 +65,10 @@ type Item struct {
 	SharesWith           []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
 	PagesOnly            bool                   `protobuf:"varint,40,opt,name=pages_only,json=pagesOnly,proto3" json:"pages_only,omitempty"`                                 // Readers and Uses.Show only: its pages can be printed, but a file that it shares is not given out
 	PagesUnchecked       bool                   `protobuf:"varint,41,opt,name=pages_unchecked,json=pagesUnchecked,proto3" json:"pages_unchecked,omitempty"`                  // with pages_only: its catalogue does not confirm which pages these are, so it needs an approval
+	EarlierVersions      []string               `protobuf:"bytes,400,rep,name=earlier_versions,json=earlierVersions,proto3" json:"earlier_versions,omitempty"`               // Show only: IDs under which it was registered before, the newest first
+	ContinuedAs          string                 `protobuf:"bytes,401,opt,name=continued_as,json=continuedAs,proto3" json:"continued_as,omitempty"`                           // Show only: ID of its newest version, if that is another
+	Held                 bool                   `protobuf:"varint,402,opt,name=held,proto3" json:"held,omitempty"`                                                           // Show only: a hold keeps it from being destroyed
+	LiftingBy            string                 `protobuf:"bytes,403,opt,name=lifting_by,json=liftingBy,proto3" json:"lifting_by,omitempty"`                                 // Show only: the officer who has taken the first step to lift that hold
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -377,6 +381,34 @@ func (x *Item) GetPagesUnchecked() bool {
 		return x.PagesUnchecked
 	}
 	return false
+}
+
+func (x *Item) GetEarlierVersions() []string {
+	if x != nil {
+		return x.EarlierVersions
+	}
+	return nil
+}
+
+func (x *Item) GetContinuedAs() string {
+	if x != nil {
+		return x.ContinuedAs
+	}
+	return ""
+}
+
+func (x *Item) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+func (x *Item) GetLiftingBy() string {
+	if x != nil {
+		return x.LiftingBy
+	}
+	return ""
 }
 
 type ItemScan struct {
@@ -1391,8 +1423,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xb2\n" +
-	"\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xb7\v\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1438,7 +1469,12 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"sharesWith\x12\x1d\n" +
 	"\n" +
 	"pages_only\x18( \x01(\bR\tpagesOnly\x12'\n" +
-	"\x0fpages_unchecked\x18) \x01(\bR\x0epagesUnchecked\"\xf9\x01\n" +
+	"\x0fpages_unchecked\x18) \x01(\bR\x0epagesUnchecked\x12*\n" +
+	"\x10earlier_versions\x18\x90\x03 \x03(\tR\x0fearlierVersions\x12\"\n" +
+	"\fcontinued_as\x18\x91\x03 \x01(\tR\vcontinuedAs\x12\x13\n" +
+	"\x04held\x18\x92\x03 \x01(\bR\x04held\x12\x1e\n" +
+	"\n" +
+	"lifting_by\x18\x93\x03 \x01(\tR\tliftingBy\"\xf9\x01\n" +
 	"\bItemScan\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x1a\n" +

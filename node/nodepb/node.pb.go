@@ -5001,6 +5001,7 @@ type DecideRequest struct {
 	Reasons                []string               `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`                                                              // required for return and refuse
 	Acknowledgement        string                 `protobuf:"bytes,4,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                                              // why it is accepted with open checks; at most 100 characters
 	RequireAcknowledgement bool                   `protobuf:"varint,5,opt,name=require_acknowledgement,json=requireAcknowledgement,proto3" json:"require_acknowledgement,omitempty"` // refuse to accept with open checks and without one
+	SameItems              bool                   `protobuf:"varint,6,opt,name=same_items,json=sameItems,proto3" json:"same_items,omitempty"`                                        // each line that the inspection names with item_guessed is that item
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -5066,6 +5067,13 @@ func (x *DecideRequest) GetAcknowledgement() string {
 func (x *DecideRequest) GetRequireAcknowledgement() bool {
 	if x != nil {
 		return x.RequireAcknowledgement
+	}
+	return false
+}
+
+func (x *DecideRequest) GetSameItems() bool {
+	if x != nil {
+		return x.SameItems
 	}
 	return false
 }
@@ -5649,6 +5657,7 @@ type Record struct {
 	Lost              bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                   // no centre is known to have all of its files, so it has no copies
 	Provisional       bool                   `protobuf:"varint,300,opt,name=provisional,proto3" json:"provisional,omitempty"`                                     // no second centre has its number yet, so that it may still change
 	CarrierSets       []string               `protobuf:"bytes,40,rep,name=carrier_sets,json=carrierSets,proto3" json:"carrier_sets,omitempty"`                    // sets of carriers that have it, all of them read back; Show only, and at its own centre
+	Held              bool                   `protobuf:"varint,400,opt,name=held,proto3" json:"held,omitempty"`                                                   // a hold keeps it or one of its items, which may have been entered for another version
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -5828,6 +5837,13 @@ func (x *Record) GetCarrierSets() []string {
 		return x.CarrierSets
 	}
 	return nil
+}
+
+func (x *Record) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
 }
 
 // RecordEvent is something that happened to the record and changed no state.
@@ -12278,13 +12294,15 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x0eUnsettledCheck\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\tR\x06result\x12\x18\n" +
-	"\aroutine\x18\x03 \x01(\bR\aroutine\"\xb6\x01\n" +
+	"\aroutine\x18\x03 \x01(\bR\aroutine\"\xd5\x01\n" +
 	"\rDecideRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\averdict\x18\x02 \x01(\tR\averdict\x12\x18\n" +
 	"\areasons\x18\x03 \x03(\tR\areasons\x12(\n" +
 	"\x0facknowledgement\x18\x04 \x01(\tR\x0facknowledgement\x127\n" +
-	"\x17require_acknowledgement\x18\x05 \x01(\bR\x16requireAcknowledgement\"\xa3\x01\n" +
+	"\x17require_acknowledgement\x18\x05 \x01(\bR\x16requireAcknowledgement\x12\x1d\n" +
+	"\n" +
+	"same_items\x18\x06 \x01(\bR\tsameItems\"\xa3\x01\n" +
 	"\x0eConfirmRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04item\x18\x02 \x01(\tR\x04item\x12\x16\n" +
@@ -12335,7 +12353,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
 	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
 	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xb7\x06\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xcc\x06\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12358,7 +12376,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12\x13\n" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12!\n" +
 	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12!\n" +
-	"\fcarrier_sets\x18( \x03(\tR\vcarrierSetsB\x11\n" +
+	"\fcarrier_sets\x18( \x03(\tR\vcarrierSets\x12\x13\n" +
+	"\x04held\x18\x90\x03 \x01(\bR\x04heldB\x11\n" +
 	"\x0f_earlier_events\"\xd6\x01\n" +
 	"\vRecordEvent\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1b\n" +

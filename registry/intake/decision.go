@@ -14,6 +14,7 @@ type Decision struct {
 	Name            string   `json:"name,omitempty"`            // of the officer
 	OpenChecks      []string `json:"open_checks,omitempty"`     // items of the inspection that were open at the acceptance
 	Acknowledgement string   `json:"acknowledgement,omitempty"` // why they were not waited for
+	SameItems       bool     `json:"same_items,omitempty"`      // the lines that may continue registered items do
 }
 
 const decisionName = "decision.json"

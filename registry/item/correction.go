@@ -23,6 +23,7 @@ type Revision struct {
 	ShortensTerm bool `json:"shortens_term,omitempty"` // two officers have agreed that the item may be due earlier
 	Lost         bool `json:"lost,omitempty"`          // it was registered, but nobody can read what it changed
 	FromSource   bool `json:"from_source,omitempty"`   // it has taken over a change in an import's source
+	Inherited    bool `json:"inherited,omitempty"`     // it is what the item has from its earlier versions
 }
 
 // Change is that of one element. An empty value stands for its absence.

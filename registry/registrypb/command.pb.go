@@ -158,6 +158,7 @@ type Command struct {
 	//	*Command_ConfirmPurge
 	//	*Command_KeepWork
 	//	*Command_FinishWork
+	//	*Command_LinkItems
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -952,6 +953,15 @@ func (x *Command) GetFinishWork() *FinishWork {
 	return nil
 }
 
+func (x *Command) GetLinkItems() *LinkItems {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_LinkItems); ok {
+			return x.LinkItems
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -1284,6 +1294,10 @@ type Command_FinishWork struct {
 	FinishWork *FinishWork `protobuf:"bytes,291,opt,name=finish_work,json=finishWork,proto3,oneof"`
 }
 
+type Command_LinkItems struct {
+	LinkItems *LinkItems `protobuf:"bytes,320,opt,name=link_items,json=linkItems,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -1447,6 +1461,8 @@ func (*Command_ConfirmPurge) isCommand_Kind() {}
 func (*Command_KeepWork) isCommand_Kind() {}
 
 func (*Command_FinishWork) isCommand_Kind() {}
+
+func (*Command_LinkItems) isCommand_Kind() {}
 
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
@@ -3519,7 +3535,8 @@ type RegisterSubmission struct {
 	// The authority made the only record itself, of new scans of items in its archive's custody. registrant_signature is that of the authority's
 	// receipt key over the scan statement. Level 7.
 	ScanOf        *ScanOf        `protobuf:"bytes,67,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`
-	Predecessors  []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"` // level 8
+	Predecessors  []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"` // level 8; only release 0.6 has written them
+	Links         []*ItemLinks   `protobuf:"bytes,320,rep,name=links,proto3" json:"links,omitempty"`               // ascending by record; level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3655,6 +3672,13 @@ func (x *RegisterSubmission) GetScanOf() *ScanOf {
 func (x *RegisterSubmission) GetPredecessors() []*Predecessor {
 	if x != nil {
 		return x.Predecessors
+	}
+	return nil
+}
+
+func (x *RegisterSubmission) GetLinks() []*ItemLinks {
+	if x != nil {
+		return x.Links
 	}
 	return nil
 }
@@ -4808,6 +4832,10 @@ type Record struct {
 	Predecessors        []*Predecessor         `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"`                                   // those of its registration that name items
 	AwaitsWork          bool                   `protobuf:"varint,291,opt,name=awaits_work,json=awaitsWork,proto3" json:"awaits_work,omitempty"`                    // these items have not got back their corrections and scans
 	PassedOn            []uint32               `protobuf:"varint,292,rep,packed,name=passed_on,json=passedOn,proto3" json:"passed_on,omitempty"`                   // ordinals of the items whose work a later record has got
+	Continues           []*ItemLink            `protobuf:"bytes,320,rep,name=continues,proto3" json:"continues,omitempty"`                                         // the earlier versions of its items
+	Linked              bool                   `protobuf:"varint,321,opt,name=linked,proto3" json:"linked,omitempty"`                                              // continues is complete; an amendment that release 0.6 has registered gets it later
+	ContinuedBy         []*ItemLink            `protobuf:"bytes,322,rep,name=continued_by,json=continuedBy,proto3" json:"continued_by,omitempty"`                  // the later versions that have replaced its items, ascending by first
+	LaterRecords        []uint64               `protobuf:"varint,323,rep,packed,name=later_records,json=laterRecords,proto3" json:"later_records,omitempty"`       // positions of the records with any link to it, ascending
 	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                               // name of the registrant's series that it is a version of; empty = it is none
 	Version             uint64                 `protobuf:"varint,111,opt,name=version,proto3" json:"version,omitempty"`                                            // in that series, from 1 in the order of registration
 	LostAtMillis        int64                  `protobuf:"varint,120,opt,name=lost_at_millis,json=lostAtMillis,proto3" json:"lost_at_millis,omitempty"`            // since when no centre has all of its files; 0 = it is not known to be lost
@@ -5143,6 +5171,34 @@ func (x *Record) GetAwaitsWork() bool {
 func (x *Record) GetPassedOn() []uint32 {
 	if x != nil {
 		return x.PassedOn
+	}
+	return nil
+}
+
+func (x *Record) GetContinues() []*ItemLink {
+	if x != nil {
+		return x.Continues
+	}
+	return nil
+}
+
+func (x *Record) GetLinked() bool {
+	if x != nil {
+		return x.Linked
+	}
+	return false
+}
+
+func (x *Record) GetContinuedBy() []*ItemLink {
+	if x != nil {
+		return x.ContinuedBy
+	}
+	return nil
+}
+
+func (x *Record) GetLaterRecords() []uint64 {
+	if x != nil {
+		return x.LaterRecords
 	}
 	return nil
 }
@@ -7722,7 +7778,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xd7/\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x990\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\"\n" +
 	"\fclock_millis\x18\xb7\x02 \x01(\x03R\vclockMillis\x12H\n" +
@@ -7822,7 +7878,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\rconfirm_purge\x18\xb6\x01 \x01(\v2!.dengbei.registry.v1.ConfirmPurgeH\x00R\fconfirmPurge\x12=\n" +
 	"\tkeep_work\x18\xa2\x02 \x01(\v2\x1d.dengbei.registry.v1.KeepWorkH\x00R\bkeepWork\x12C\n" +
 	"\vfinish_work\x18\xa3\x02 \x01(\v2\x1f.dengbei.registry.v1.FinishWorkH\x00R\n" +
-	"finishWorkB\x06\n" +
+	"finishWork\x12@\n" +
+	"\n" +
+	"link_items\x18\xc0\x02 \x01(\v2\x1e.dengbei.registry.v1.LinkItemsH\x00R\tlinkItemsB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xbb\x02\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -8027,7 +8085,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vbytes_added\x18\v \x01(\x04R\n" +
 	"bytesAdded\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x1a\n" +
-	"\bdisposal\x18` \x01(\fR\bdisposal\"\xf9\x04\n" +
+	"\bdisposal\x18` \x01(\fR\bdisposal\"\xb0\x05\n" +
 	"\x12RegisterSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -8048,7 +8106,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\bconverts\x18A \x01(\tR\bconverts\x123\n" +
 	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x124\n" +
 	"\ascan_of\x18C \x01(\v2\x1b.dengbei.registry.v1.ScanOfR\x06scanOf\x12E\n" +
-	"\fpredecessors\x18\xa2\x02 \x03(\v2 .dengbei.registry.v1.PredecessorR\fpredecessors\"6\n" +
+	"\fpredecessors\x18\xa2\x02 \x03(\v2 .dengbei.registry.v1.PredecessorR\fpredecessors\x125\n" +
+	"\x05links\x18\xc0\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05links\"6\n" +
 	"\x06ScanOf\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\bordinals\x18\x02 \x03(\rR\bordinals\"2\n" +
@@ -8158,7 +8217,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x93\x0f\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xd3\x10\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -8212,7 +8271,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\fpredecessors\x18\xa2\x02 \x03(\v2 .dengbei.registry.v1.PredecessorR\fpredecessors\x12 \n" +
 	"\vawaits_work\x18\xa3\x02 \x01(\bR\n" +
 	"awaitsWork\x12\x1c\n" +
-	"\tpassed_on\x18\xa4\x02 \x03(\rR\bpassedOn\x12\x16\n" +
+	"\tpassed_on\x18\xa4\x02 \x03(\rR\bpassedOn\x12<\n" +
+	"\tcontinues\x18\xc0\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\tcontinues\x12\x17\n" +
+	"\x06linked\x18\xc1\x02 \x01(\bR\x06linked\x12A\n" +
+	"\fcontinued_by\x18\xc2\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\vcontinuedBy\x12$\n" +
+	"\rlater_records\x18\xc3\x02 \x03(\x04R\flaterRecords\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x18\n" +
 	"\aversion\x18o \x01(\x04R\aversion\x12$\n" +
 	"\x0elost_at_millis\x18x \x01(\x03R\flostAtMillis\x12+\n" +
@@ -8571,19 +8634,22 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*ConfirmPurge)(nil),        // 111: dengbei.registry.v1.ConfirmPurge
 	(*KeepWork)(nil),            // 112: dengbei.registry.v1.KeepWork
 	(*FinishWork)(nil),          // 113: dengbei.registry.v1.FinishWork
-	(*Division)(nil),            // 114: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 115: dengbei.registry.v1.Browser
-	(*Predecessor)(nil),         // 116: dengbei.registry.v1.Predecessor
-	(*Lack)(nil),                // 117: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 118: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 119: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 120: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 121: dengbei.registry.v1.ItemVerdict
-	(*Corrections)(nil),         // 122: dengbei.registry.v1.Corrections
-	(OrderReason)(0),            // 123: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 124: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 125: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 126: dengbei.registry.v1.OrderTerms
+	(*LinkItems)(nil),           // 114: dengbei.registry.v1.LinkItems
+	(*Division)(nil),            // 115: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 116: dengbei.registry.v1.Browser
+	(*Predecessor)(nil),         // 117: dengbei.registry.v1.Predecessor
+	(*ItemLinks)(nil),           // 118: dengbei.registry.v1.ItemLinks
+	(*Lack)(nil),                // 119: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 120: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 121: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 122: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 123: dengbei.registry.v1.ItemVerdict
+	(*ItemLink)(nil),            // 124: dengbei.registry.v1.ItemLink
+	(*Corrections)(nil),         // 125: dengbei.registry.v1.Corrections
+	(OrderReason)(0),            // 126: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 127: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 128: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 129: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8669,67 +8735,71 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	111, // 80: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
 	112, // 81: dengbei.registry.v1.Command.keep_work:type_name -> dengbei.registry.v1.KeepWork
 	113, // 82: dengbei.registry.v1.Command.finish_work:type_name -> dengbei.registry.v1.FinishWork
-	3,   // 83: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	114, // 84: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 85: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 86: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 87: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	115, // 88: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 89: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 90: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	39,  // 91: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 92: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 93: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 94: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 95: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 96: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	30,  // 97: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 98: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 99: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	26,  // 100: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	116, // 101: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	24,  // 102: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 103: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	117, // 104: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	32,  // 105: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	118, // 106: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 107: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	119, // 108: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	30,  // 109: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	33,  // 110: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	119, // 111: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	34,  // 112: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	120, // 113: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	27,  // 114: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	26,  // 115: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	83,  // 116: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	121, // 117: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	116, // 118: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	39,  // 119: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 120: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 121: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 122: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 123: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 124: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 125: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 126: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 127: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 128: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 129: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 130: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
-	122, // 131: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
-	24,  // 132: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 133: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	123, // 134: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	124, // 135: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 136: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	125, // 137: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	126, // 138: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	139, // [139:139] is the sub-list for method output_type
-	139, // [139:139] is the sub-list for method input_type
-	139, // [139:139] is the sub-list for extension type_name
-	139, // [139:139] is the sub-list for extension extendee
-	0,   // [0:139] is the sub-list for field type_name
+	114, // 83: dengbei.registry.v1.Command.link_items:type_name -> dengbei.registry.v1.LinkItems
+	3,   // 84: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	115, // 85: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 86: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 87: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 88: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	116, // 89: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 90: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 91: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	39,  // 92: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 93: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 94: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 95: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 96: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 97: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	30,  // 98: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 99: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 100: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 101: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	117, // 102: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	118, // 103: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
+	24,  // 104: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 105: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	119, // 106: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 107: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	120, // 108: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 109: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	121, // 110: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 111: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 112: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	121, // 113: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 114: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	122, // 115: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 116: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 117: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	83,  // 118: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	123, // 119: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	117, // 120: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	124, // 121: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
+	124, // 122: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
+	39,  // 123: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 124: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 125: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 126: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 127: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 128: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 129: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 130: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 131: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 132: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 133: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 134: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	125, // 135: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 136: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 137: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	126, // 138: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	127, // 139: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 140: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	128, // 141: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	129, // 142: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	143, // [143:143] is the sub-list for method output_type
+	143, // [143:143] is the sub-list for method input_type
+	143, // [143:143] is the sub-list for extension type_name
+	143, // [143:143] is the sub-list for extension extendee
+	0,   // [0:143] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8838,6 +8908,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_ConfirmPurge)(nil),
 		(*Command_KeepWork)(nil),
 		(*Command_FinishWork)(nil),
+		(*Command_LinkItems)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

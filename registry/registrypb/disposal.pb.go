@@ -483,6 +483,7 @@ type HoldRecord struct {
 	HeldAtMillis   int64                  `protobuf:"varint,5,opt,name=held_at_millis,json=heldAtMillis,proto3" json:"held_at_millis,omitempty"`       // assigned by Apply
 	Lifting        *LiftHold              `protobuf:"bytes,6,opt,name=lifting,proto3" json:"lifting,omitempty"`                                        // the first officer's half; assigned by Apply
 	LiftedAtMillis int64                  `protobuf:"varint,7,opt,name=lifted_at_millis,json=liftedAtMillis,proto3" json:"lifted_at_millis,omitempty"` // 0 = it holds; assigned by Apply
+	Items          []uint32               `protobuf:"varint,8,rep,packed,name=items,proto3" json:"items,omitempty"`                                    // ordinals, ascending; none = all items. Level 9
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -564,6 +565,13 @@ func (x *HoldRecord) GetLiftedAtMillis() int64 {
 		return x.LiftedAtMillis
 	}
 	return 0
+}
+
+func (x *HoldRecord) GetItems() []uint32 {
+	if x != nil {
+		return x.Items
+	}
+	return nil
 }
 
 // LiftHold is either half of ending a hold: it ends once a second officer has said so.
@@ -1324,7 +1332,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"decided_by\x18\x05 \x01(\fR\tdecidedBy\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\"\xe7\x01\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"\xfd\x01\n" +
 	"\n" +
 	"HoldRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x16\n" +
@@ -1333,7 +1341,8 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\x06sealed\x18\x04 \x01(\fR\x06sealed\x12$\n" +
 	"\x0eheld_at_millis\x18\x05 \x01(\x03R\fheldAtMillis\x127\n" +
 	"\alifting\x18\x06 \x01(\v2\x1d.dengbei.registry.v1.LiftHoldR\alifting\x12(\n" +
-	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis\"v\n" +
+	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis\x12\x14\n" +
+	"\x05items\x18\b \x03(\rR\x05items\"v\n" +
 	"\bLiftHold\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x0e\n" +

@@ -397,6 +397,269 @@ func (x *Corrections) GetRegisteredAtMillis() int64 {
 	return 0
 }
 
+// ItemLink says that some items which follow each other are versions of as many in another record.
+type ItemLink struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Other         uint64                 `protobuf:"varint,1,opt,name=other,proto3" json:"other,omitempty"` // position of that record
+	First         uint32                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"` // ordinal in this record; 0 = any item may continue any item there
+	OtherFirst    uint32                 `protobuf:"varint,3,opt,name=other_first,json=otherFirst,proto3" json:"other_first,omitempty"`
+	Count         uint32                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	Guessed       bool                   `protobuf:"varint,5,opt,name=guessed,proto3" json:"guessed,omitempty"`                      // only restrictions pass on
+	Replaces      bool                   `protobuf:"varint,6,opt,name=replaces,proto3" json:"replaces,omitempty"`                    // the earlier versions leave the holdings; each has at most one such link
+	SameFiles     bool                   `protobuf:"varint,7,opt,name=same_files,json=sameFiles,proto3" json:"same_files,omitempty"` // both versions were given the same files
+	Closed        bool                   `protobuf:"varint,8,opt,name=closed,proto3" json:"closed,omitempty"`                        // the earlier versions had a stricter label than the later ones state
+	Extended      bool                   `protobuf:"varint,9,opt,name=extended,proto3" json:"extended,omitempty"`                    // they had a longer term
+	Tightened     bool                   `protobuf:"varint,10,opt,name=tightened,proto3" json:"tightened,omitempty"`                 // the later versions state a stricter label
+	Copied        bool                   `protobuf:"varint,11,opt,name=copied,proto3" json:"copied,omitempty"`                       // release 0.6 has copied their corrections and scans
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemLink) Reset() {
+	*x = ItemLink{}
+	mi := &file_registry_registrypb_item_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemLink) ProtoMessage() {}
+
+func (x *ItemLink) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_item_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemLink.ProtoReflect.Descriptor instead.
+func (*ItemLink) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_item_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ItemLink) GetOther() uint64 {
+	if x != nil {
+		return x.Other
+	}
+	return 0
+}
+
+func (x *ItemLink) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ItemLink) GetOtherFirst() uint32 {
+	if x != nil {
+		return x.OtherFirst
+	}
+	return 0
+}
+
+func (x *ItemLink) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *ItemLink) GetGuessed() bool {
+	if x != nil {
+		return x.Guessed
+	}
+	return false
+}
+
+func (x *ItemLink) GetReplaces() bool {
+	if x != nil {
+		return x.Replaces
+	}
+	return false
+}
+
+func (x *ItemLink) GetSameFiles() bool {
+	if x != nil {
+		return x.SameFiles
+	}
+	return false
+}
+
+func (x *ItemLink) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+func (x *ItemLink) GetExtended() bool {
+	if x != nil {
+		return x.Extended
+	}
+	return false
+}
+
+func (x *ItemLink) GetTightened() bool {
+	if x != nil {
+		return x.Tightened
+	}
+	return false
+}
+
+func (x *ItemLink) GetCopied() bool {
+	if x != nil {
+		return x.Copied
+	}
+	return false
+}
+
+// ItemLinks says which items the lines of one record continue. It adds no leaf. Level 9.
+type ItemLinks struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Record        uint32                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`      // place of the record in its submission, from 0
+	Links         []*ItemLink            `protobuf:"bytes,2,rep,name=links,proto3" json:"links,omitempty"`         // ascending by first; two with the same first have the count 1, and no others overlap
+	Scans         []uint64               `protobuf:"varint,3,rep,packed,name=scans,proto3" json:"scans,omitempty"` // positions of the records of scans that were cancelled with those items, and count again
+	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`          // further links follow in a LinkItems
+	Signature     string                 `protobuf:"bytes,5,opt,name=signature,proto3" json:"signature,omitempty"` // base64 of the authority's signature over the links statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemLinks) Reset() {
+	*x = ItemLinks{}
+	mi := &file_registry_registrypb_item_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemLinks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemLinks) ProtoMessage() {}
+
+func (x *ItemLinks) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_item_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemLinks.ProtoReflect.Descriptor instead.
+func (*ItemLinks) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_item_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ItemLinks) GetRecord() uint32 {
+	if x != nil {
+		return x.Record
+	}
+	return 0
+}
+
+func (x *ItemLinks) GetLinks() []*ItemLink {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *ItemLinks) GetScans() []uint64 {
+	if x != nil {
+		return x.Scans
+	}
+	return nil
+}
+
+func (x *ItemLinks) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *ItemLinks) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
+// LinkItems gives a registered record its links. Level 9.
+type LinkItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"` // position of the record
+	Links         *ItemLinks             `protobuf:"bytes,3,opt,name=links,proto3" json:"links,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkItems) Reset() {
+	*x = LinkItems{}
+	mi := &file_registry_registrypb_item_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkItems) ProtoMessage() {}
+
+func (x *LinkItems) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_item_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkItems.ProtoReflect.Descriptor instead.
+func (*LinkItems) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_item_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LinkItems) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *LinkItems) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *LinkItems) GetLinks() *ItemLinks {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
 var File_registry_registrypb_item_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_item_proto_rawDesc = "" +
@@ -436,7 +699,32 @@ const file_registry_registrypb_item_proto_rawDesc = "" +
 	"\bmanifest\x18\t \x01(\fR\bmanifest\x12\x10\n" +
 	"\x03seq\x18\n" +
 	" \x01(\x04R\x03seq\x120\n" +
-	"\x14registered_at_millis\x18\v \x01(\x03R\x12registeredAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x14registered_at_millis\x18\v \x01(\x03R\x12registeredAtMillis\"\xac\x02\n" +
+	"\bItemLink\x12\x14\n" +
+	"\x05other\x18\x01 \x01(\x04R\x05other\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\rR\x05first\x12\x1f\n" +
+	"\vother_first\x18\x03 \x01(\rR\n" +
+	"otherFirst\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\rR\x05count\x12\x18\n" +
+	"\aguessed\x18\x05 \x01(\bR\aguessed\x12\x1a\n" +
+	"\breplaces\x18\x06 \x01(\bR\breplaces\x12\x1d\n" +
+	"\n" +
+	"same_files\x18\a \x01(\bR\tsameFiles\x12\x16\n" +
+	"\x06closed\x18\b \x01(\bR\x06closed\x12\x1a\n" +
+	"\bextended\x18\t \x01(\bR\bextended\x12\x1c\n" +
+	"\ttightened\x18\n" +
+	" \x01(\bR\ttightened\x12\x16\n" +
+	"\x06copied\x18\v \x01(\bR\x06copied\"\xa0\x01\n" +
+	"\tItemLinks\x12\x16\n" +
+	"\x06record\x18\x01 \x01(\rR\x06record\x123\n" +
+	"\x05links\x18\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\x05links\x12\x14\n" +
+	"\x05scans\x18\x03 \x03(\x04R\x05scans\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\x12\x1c\n" +
+	"\tsignature\x18\x05 \x01(\tR\tsignature\"q\n" +
+	"\tLinkItems\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x124\n" +
+	"\x05links\x18\x03 \x01(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05linksB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_item_proto_rawDescOnce sync.Once
@@ -450,20 +738,25 @@ func file_registry_registrypb_item_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_item_proto_rawDescData
 }
 
-var file_registry_registrypb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_registry_registrypb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_registry_registrypb_item_proto_goTypes = []any{
 	(*ItemRoot)(nil),      // 0: dengbei.registry.v1.ItemRoot
 	(*ItemRange)(nil),     // 1: dengbei.registry.v1.ItemRange
 	(*ChangeLeftOut)(nil), // 2: dengbei.registry.v1.ChangeLeftOut
 	(*Corrections)(nil),   // 3: dengbei.registry.v1.Corrections
+	(*ItemLink)(nil),      // 4: dengbei.registry.v1.ItemLink
+	(*ItemLinks)(nil),     // 5: dengbei.registry.v1.ItemLinks
+	(*LinkItems)(nil),     // 6: dengbei.registry.v1.LinkItems
 }
 var file_registry_registrypb_item_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.ChangeLeftOut.items:type_name -> dengbei.registry.v1.ItemRange
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	4, // 1: dengbei.registry.v1.ItemLinks.links:type_name -> dengbei.registry.v1.ItemLink
+	5, // 2: dengbei.registry.v1.LinkItems.links:type_name -> dengbei.registry.v1.ItemLinks
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_item_proto_init() }
@@ -477,7 +770,7 @@ func file_registry_registrypb_item_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_item_proto_rawDesc), len(file_registry_registrypb_item_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

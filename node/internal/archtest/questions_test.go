@@ -60,31 +60,22 @@ func whatIsAnItem() question {
 	return question{
 		answer: "itemlist.Current, or Lists.EachRegistered for what was certified",
 		home:   in + "holdings/itemlist/",
-		raw:    []string{"Lists.Each", "lists.Each", "Items.Each", "CorrectionsOf", "ScanRecords", "GetScanOf.GetOrdinals", "ConvertedItem"},
+		raw:    []string{"Lists.Each", "lists.Each", "Items.Each", "CorrectionsOf", "GetScanOf.GetOrdinals", "ConvertedItem"},
 		others: map[string]string{
 			in + "holdings/recordinfo/limits.go":     "which labels has a record; it lies below itemlist",
 			in + "holdings/recordinfo/fonds.go":      "which fonds has a record",
-			in + "holdings/recordinfo/scans.go":      "which scans have ended",
 			in + "holdings/recordinfo/kept_lists.go": "which labels had a destroyed record",
 
 			in + "custody/correction/register.go":      "what goes into the next list of corrections",
-			in + "custody/correction/carry.go":         "what goes into the next list of corrections",
-			in + "custody/carryover/work.go":           "what did staff do to a record that has ended",
-			in + "custody/carryover/kept.go":           "what did staff do to a record that has ended",
-			in + "custody/carryover/scans.go":          "which scans were copied",
+			in + "custody/purge/kept_work.go":          "what would a purge lose",
 			in + "custody/opening/corrections.go":      "was a label changed after a decision",
 			in + "custody/preservation/corrections.go": "is a list worth reading",
-			in + "accession/importer/aliases.go":       "is a list worth reading",
 
-			in + "holdings/records/conversions.go":    "which records go with this one",
-			in + "access/retrieval/catalogued.go":     "which records go with this one",
-			in + "custody/opening/scans.go":           "which records go with this one",
-			in + "custody/preservation/scans.go":      "which records go with this one",
-			in + "custody/purge/conversions.go":       "which records go with this one",
-			in + "accession/importer/cancellation.go": "which records go with this one",
-			in + "access/retrieval/scans.go":          "which scans cannot be read",
+			in + "holdings/records/conversions.go": "which records go with this one",
+			in + "custody/preservation/scans.go":   "which records go with this one",
 
-			in + "access/retrieval/catalogued_decisions.go": "which records' holds count for this one",
+			"registry/lineage_scans.go": "whose is a scan; it lies below itemlist",
+			"registry/links.go":         "whose is a scan",
 
 			in + "accession/rescan/submit.go":          "may a scan be added",
 			in + "accession/conversion/settle.go":      "is a submission a conversion",

@@ -93,7 +93,7 @@ func (h *holdings) restart() {
 	s, err := importer.Open(importer.Config{
 		Node: h.Config, Log: h.Log, Incidents: h.Incidents, Keys: h.Keys, Accounts: h.Accounts, Ledger: h.Ledger, Losses: h.Losses,
 		Repositories: h.Repos, Lists: h.Lists, Units: h.Units, Ingest: h.Ingest, Exclusions: h.Exclusions, Viewer: h.Viewer, Restricted: h.Rollback.Restricted,
-		Records: h.Records, Search: h.Search, Scans: h.Rescan, Correct: h.correctImported, CarryOver: h.CarryOver,
+		Records: h.Records, Search: h.Search, Scans: h.Rescan, Correct: h.correctImported,
 		FreeBytes: func() (int64, error) { return h.free.Load(), nil }, RoomBytes: h.VolumeSet.RoomForOwn,
 		Audit: func(e logbook.Entry) error {
 			if h.failAudit.Load() {

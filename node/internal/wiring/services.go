@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/access/viewer"
 	"dengbei/node/internal/accession/amendment"
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
@@ -167,15 +168,23 @@ func (s *Services) BuildPipeline(p *Parts) {
 			return s.Imports.ImportedItems(ctx, rec)
 		},
 	})
+	s.Continuity = continuity.New(continuity.Config{
+		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Catalogue: s.Catalogue,
+		Lists: s.Lists, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted, SourceOf: importer.SourceOf,
+		ImportedBefore: func(ctx context.Context, items []*item.Item) ([]uint64, error) {
+			return s.Imports.EarlierRecords(ctx, items)
+		},
+		CancelledWithImport: func(rec *registrypb.Record) bool { return s.Records.IsCancelledWithImport(rec) },
+	})
 	s.Amendments = amendment.New(amendment.Config{
-		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
+		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Continuity: s.Continuity,
 		Quarantine: p.Quarantine, Issuer: func(unit string) (string, error) { return s.Units.Issuer(unit) },
 	})
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
 		Exclusions: s.Exclusions, Amendments: s.Amendments, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
-		Recognise: laterCarryOver{s}.recognise,
+		Continuity: s.Continuity,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }
@@ -271,7 +280,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Verifications = verification.New(verification.Config{
 		Node: c.Config, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos,
-		Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks, Info: s.Info, Records: s.Records, Losses: p.Losses,
+		Catalogue: s.Catalogue, Files: s.FileLists, Lists: s.Lists, Asks: s.asks, Info: s.Info, Records: s.Records, Losses: p.Losses,
 		AwaitCorroborated: s.Corroboration.Await,
 	})
 	s.Successions = succession.New(succession.Config{
@@ -317,7 +326,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Lists: s.Lists, Records: s.Records, Search: s.Search, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer,
 		Exclusions: s.Exclusions, FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
-		Scans: s.Rescan, Correct: s.CorrectImported, CarryOver: laterCarryOver{s},
+		Scans: s.Rescan, Correct: s.CorrectImported,
 		Restricted: func() bool { return p.Rollback.Restricted() || s.inspectionWaits() != nil },
 	})
 	if err != nil {
@@ -340,7 +349,6 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, Lists: s.Lists, Retrieval: s.Retrieval,
 		Preservation: s.Preservation, Files: s.FileLists,
 	})
-	s.buildCarryOver(p)
 	s.Guard = guard.New(guard.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, PresentAccount: s.presentAccount,
 	})
@@ -349,7 +357,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
 		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
 		Preservation: s.Preservation, Exclusions: s.Exclusions, ScanText: s.ScanText, ForgetCarriers: s.Offsite.ForgetCarriers,
-		CarryOver: s.CarryOver,
+		Continuity: s.Continuity,
 	})
 	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
 	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Info: s.Info, Units: s.Units, Volumes: s.Volumes}

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/access/viewer"
 	"dengbei/node/internal/accession/amendment"
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
@@ -20,7 +21,6 @@ import (
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
-	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
@@ -139,6 +139,7 @@ type Services struct {
 	Lists      *itemlist.Lists
 	FileLists  *filelist.Lists
 	Exclusions *exclusion.Service
+	Continuity *continuity.Service
 	Amendments *amendment.Service
 	Pipeline   *ingest.Pipeline
 	asks       *call.Limiter
@@ -175,7 +176,6 @@ type Services struct {
 	Viewer         *viewer.Server
 	Conversion     *conversion.Service
 	Rescan         *rescan.Service
-	CarryOver      *carryover.Service
 	Imports        *importer.Service
 	Rollbacks      *rollback.Service
 	Preservation   *preservation.Service

@@ -77,6 +77,8 @@ type Package struct {
 	Unidentified func(record int, path string, sizeBytes int64) *Finding
 	// KeptOut are the files that an officer is asked about because of an earlier decision.
 	KeptOut []KeptOutFile
+	// Continued are the lines that an officer is told or asked about because of their earlier versions.
+	Continued []ContinuedItem
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
 	// blanks; "" if there is none. With it may come an error matching [ErrUnread] or [ErrCodeInUse], which are findings; any other ends
 	// the inspection. Nil: nobody here has a registry.

@@ -473,6 +473,7 @@ func (d *describing) attachments(o *Described, values map[string][]string) {
 func (in *inspection) describe() error {
 	in.described = newDescribing(in.opt.Metadata, in.opt.Now, in.p.Registered)
 	in.noteRefused()
+	in.noteContinued()
 	for n := range in.p.Submission.Records {
 		r := &in.p.Submission.Records[n]
 		items := 0

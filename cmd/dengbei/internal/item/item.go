@@ -27,35 +27,38 @@ func Command(a *cli.App) *cobra.Command {
 
 // itemView is an item as --json prints it.
 type itemView struct {
-	ID             string         `json:"id"`
-	Record         string         `json:"record"`
-	Code           string         `json:"code"`
-	Title          string         `json:"title"`
-	Author         string         `json:"author,omitempty"`
-	DocumentNumber string         `json:"document_number,omitempty"`
-	Date           string         `json:"date,omitempty"`
-	Year           uint32         `json:"year,omitempty"`
-	Fonds          string         `json:"fonds,omitempty"`
-	Volume         string         `json:"volume,omitempty"`
-	Retention      string         `json:"retention,omitempty"`
-	Opening        string         `json:"opening,omitempty"`
-	TradeSecret    bool           `json:"trade_secret,omitempty"`
-	Unit           string         `json:"unit"`
-	UnitName       string         `json:"unit_name"`
-	State          string         `json:"state,omitempty"`
-	LeftOutBy      string         `json:"left_out_by,omitempty"`  // the amendment that has left it out: it stays in the holdings
-	Destroyed      string         `json:"destroyed_at,omitempty"` // its files, without the rest of its record
-	Files          []fileView     `json:"files"`
-	Metadata       []item.Element `json:"metadata,omitempty"`
-	Corrections    []revisionView `json:"corrections,omitempty"`
-	Converts       string         `json:"converts,omitempty"`    // ID of the item that the centre converted it from
-	Conversions    []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
-	Differs        bool           `json:"conversion_differs,omitempty"`
-	Scans          []scanView     `json:"scans,omitempty"`
-	ScanOf         string         `json:"scan_of,omitempty"` // ID of the item that it is a new scan of
-	NotDigitised   bool           `json:"not_digitised,omitempty"`
-	Damaged        bool           `json:"damaged,omitempty"`
-	SharesWith     []string       `json:"shares_with,omitempty"` // IDs of the items that have one of its files too
+	ID              string         `json:"id"`
+	Record          string         `json:"record"`
+	Code            string         `json:"code"`
+	Title           string         `json:"title"`
+	Author          string         `json:"author,omitempty"`
+	DocumentNumber  string         `json:"document_number,omitempty"`
+	Date            string         `json:"date,omitempty"`
+	Year            uint32         `json:"year,omitempty"`
+	Fonds           string         `json:"fonds,omitempty"`
+	Volume          string         `json:"volume,omitempty"`
+	Retention       string         `json:"retention,omitempty"`
+	Opening         string         `json:"opening,omitempty"`
+	TradeSecret     bool           `json:"trade_secret,omitempty"`
+	Unit            string         `json:"unit"`
+	UnitName        string         `json:"unit_name"`
+	State           string         `json:"state,omitempty"`
+	LeftOutBy       string         `json:"left_out_by,omitempty"`  // the amendment that has left it out: it stays in the holdings
+	Destroyed       string         `json:"destroyed_at,omitempty"` // its files, without the rest of its record
+	Files           []fileView     `json:"files"`
+	Metadata        []item.Element `json:"metadata,omitempty"`
+	Corrections     []revisionView `json:"corrections,omitempty"`
+	Converts        string         `json:"converts,omitempty"`    // ID of the item that the centre converted it from
+	Conversions     []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
+	Differs         bool           `json:"conversion_differs,omitempty"`
+	Scans           []scanView     `json:"scans,omitempty"`
+	ScanOf          string         `json:"scan_of,omitempty"`          // ID of the item that it is a new scan of
+	EarlierVersions []string       `json:"earlier_versions,omitempty"` // IDs, the newest first
+	ContinuedAs     string         `json:"continued_as,omitempty"`     // ID of its newest version
+	Held            bool           `json:"held,omitempty"`
+	NotDigitised    bool           `json:"not_digitised,omitempty"`
+	Damaged         bool           `json:"damaged,omitempty"`
+	SharesWith      []string       `json:"shares_with,omitempty"` // IDs of the items that have one of its files too
 }
 
 type fileView struct {
@@ -74,6 +77,7 @@ func viewOf(x *nodepb.Item) itemView {
 	}
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
 	v.Scans, v.ScanOf = scansOf(x), x.GetScanOf()
+	v.EarlierVersions, v.ContinuedAs, v.Held = x.GetEarlierVersions(), x.GetContinuedAs(), x.GetHeld()
 	v.NotDigitised, v.SharesWith, v.Damaged = x.GetNotDigitised(), x.GetSharesWith(), x.GetDamaged()
 	v.Corrections = revisionViews(x.GetRevisions())
 	for _, c := range x.GetConversions() {
@@ -90,6 +94,9 @@ func viewOf(x *nodepb.Item) itemView {
 
 func (v itemView) text(w io.Writer) {
 	state := v.State
+	if v.Held {
+		state += ", held"
+	}
 	if v.LeftOutBy != "" {
 		state += " by " + v.LeftOutBy + ", which left this item out: it stays in the holdings"
 	}
@@ -98,6 +105,7 @@ func (v itemView) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "item\t%s\ntitle\t%s\nrecord\t%s, %s\nunit\t%s %s\n", v.ID, term.Safe(rpc.MarkTitle(v.Title, v.Differs)), v.Record, state, term.Safe(v.Unit), term.Safe(v.UnitName))
 	for _, row := range [][2]string{{"code", v.Code}, {"retention", v.Retention}, {"opening", v.Opening}, {"new scan of", v.ScanOf},
+		{"newest version", v.ContinuedAs}, {"earlier versions", strings.Join(v.EarlierVersions, ", ")},
 		{"converted from", v.Converts}, {"converted to", strings.Join(v.Conversions, ", ")}, {"shares files with", strings.Join(v.SharesWith, ", ")}} {
 		if row[1] != "" {
 			fmt.Fprintf(w, "%s\t%s\n", row[0], term.Safe(row[1]))

@@ -65,6 +65,9 @@ Whoever has the item's files in DIR checks it with
 		if texts, err := certificate.LoadTexts("en"); err == nil && len(reply.GetCaveats()) > 0 {
 			a.Note("warning: %s", texts.Caveats(rpc.CaveatsOf(reply.GetCaveats())))
 		}
+		if texts, err := certificate.LoadTexts("en"); err == nil && len(reply.GetChanges()) > 0 {
+			a.Note("the proof shows the item as it was registered. %s", texts.Changes(rpc.LaterOf(reply.GetChanges())))
+		}
 		if page != "" {
 			options := rpc.ItemPage(reply, cli.AreaOf(proved.Record.Authority), lang)
 			if err := cli.WritePage(page, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, options) }); err != nil {

@@ -400,6 +400,7 @@ type holdView struct {
 	LiftingBy string `json:"lifting_by,omitempty"`
 	Lifted    string `json:"lifted_at,omitempty"`
 	Pending   bool   `json:"pending,omitempty"`
+	Subject   string `json:"subject,omitempty"` // the record or item that it was entered for
 }
 
 // disposalHoldCommand is `disposal hold`, or `disposal lift`.
@@ -407,14 +408,15 @@ func disposalHoldCommand(a *cli.App, lift bool) *cobra.Command {
 	req := &nodepb.HoldRecordRequest{}
 	c := &cobra.Command{
 		Use:   "hold NUMBER --reason REASON",
-		Short: "keep a record from being destroyed (暂缓销毁); one officer is enough",
+		Short: "keep a record or one item from being destroyed (暂缓销毁); one officer is enough",
 		Long: `Hold a record, because a court, an audit or anybody else may need it. Nothing of it is destroyed until two officers have
-lifted that, whatever list it is on. The record's own centre can do so, and every centre above it.`,
+lifted that, whatever list it is on. The record's own centre can do so, and every centre above it.
+NUMBER may be the ID of one item. The hold counts for its earlier and later versions too.`,
 	}
 	if lift {
 		c = &cobra.Command{
 			Use:   "lift NUMBER --reason REASON",
-			Short: "end this centre's hold of a record; two officers, each with this command",
+			Short: "end this centre's hold of a record or an item; two officers, each with this command",
 		}
 	}
 	c.Args = cobra.ExactArgs(1)
@@ -432,7 +434,7 @@ lifted that, whatever list it is on. The record's own centre can do so, and ever
 			v := holdsView{Number: r.GetNumber()}
 			for _, h := range r.GetHolds() {
 				v.Holds = append(v.Holds, holdView{h.GetCentre(), term.Instant(h.GetHeldAtMillis()), h.GetBy(), h.GetReason(), h.GetLiftingBy(),
-					term.Instant(h.GetLiftedAtMillis()), h.GetPending()})
+					term.Instant(h.GetLiftedAtMillis()), h.GetPending(), h.GetSubject()})
 			}
 			return a.Print(v, v.text)
 		})
@@ -443,7 +445,7 @@ lifted that, whatever list it is on. The record's own centre can do so, and ever
 
 func (v holdsView) text(w io.Writer) {
 	for _, h := range v.Holds {
-		fmt.Fprintf(w, "%s\theld by centre %s since %s, %s: %s\n", v.Number, h.Centre, h.Held, term.Safe(h.By), term.Safe(h.Reason))
+		fmt.Fprintf(w, "%s\theld by centre %s since %s, %s: %s\n", cmp.Or(h.Subject, v.Number), h.Centre, h.Held, term.Safe(h.By), term.Safe(h.Reason))
 		switch {
 		case h.Pending:
 			fmt.Fprintf(w, "\t%s\n", notRegisteredYet)

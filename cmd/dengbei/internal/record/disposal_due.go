@@ -73,6 +73,12 @@ type dueRecordView struct {
 
 const unverifiedImport = "release 0.4 imported it and may have misread its term, so plan its import again first"
 
+// endedNotes tell an item's earlier copies from the one in force, by the state of their record.
+var endedNotes = map[string]string{
+	"cancelled":  "所在登记已注销 its registration is cancelled",
+	"superseded": "所在登记已被更正替代 its registration is superseded",
+}
+
 // keptContainerView stands for items that are due, and lie in a file that cannot be cut.
 type keptContainerView struct {
 	Number     string `json:"number"`
@@ -150,6 +156,9 @@ func (v dueListView) writeTable(w io.Writer) error {
 		}
 		if r.UnverifiedImport {
 			note = strings.TrimSpace("由 0.4 版导入，保管期限可能读错，请先重新生成导入方案 " + unverifiedImport + " " + note)
+		}
+		if ended := endedNotes[r.State]; ended != "" && !r.LeftOut {
+			note = strings.TrimSpace(ended + " " + note)
 		}
 		rows = append(rows, []string{r.Number, "", "", sheet.Cell(r.Registrant), sheet.Cell(r.Title), strconv.Itoa(int(r.Formed)),
 			strconv.Itoa(int(r.Retention)), r.Until, sheet.Cell(r.Code), note})

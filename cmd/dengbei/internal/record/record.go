@@ -136,7 +136,7 @@ func recordOf(r *nodepb.Record) recordView {
 		Converts: r.GetConverts(), Conversion: r.GetConversions(), Differs: r.GetConversionDiffers(),
 		Cancellation: cancellationOf(r.GetCancellation()), Provisional: r.GetProvisional(),
 	}
-	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), registry.Held(x), keptUntil(x.GetKeepUntilMillis())
+	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), r.GetHeld(), keptUntil(x.GetKeepUntilMillis())
 	v.DestroyedItems = len(registry.DestroyedItems(x))
 	v.Expired, v.Suspect, v.Lost = x.GetExpired(), r.GetSuspect(), r.GetLost()
 	v.Caveats = rpc.CaveatsOf(r.GetCaveats())
@@ -293,6 +293,7 @@ func (v recordView) text(w io.Writer) {
 // decideCommand is an officer's verdict on a submission.
 func decideCommand(a *cli.App, verdict, short string) *cobra.Command {
 	var reasons []string
+	var sameItems bool
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   verdict + " ID",
 		Short: short,
@@ -310,7 +311,7 @@ func decideCommand(a *cli.App, verdict, short string) *cobra.Command {
 				if verdict == "accept" && !a.JSON {
 					submission.NoteAmendment(cmd.Context(), a, c, id)
 				}
-				s, err := c.Submissions.Decide(cmd.Context(), &nodepb.DecideRequest{Id: id, Verdict: verdict, Reasons: reasons})
+				s, err := c.Submissions.Decide(cmd.Context(), &nodepb.DecideRequest{Id: id, Verdict: verdict, Reasons: reasons, SameItems: sameItems})
 				if err != nil {
 					return fmt.Errorf("%s submission %s: %w", verdict, args[0], err)
 				}
@@ -325,5 +326,8 @@ func decideCommand(a *cli.App, verdict, short string) *cobra.Command {
 		},
 	})
 	cmd.Flags().StringArrayVar(&reasons, "reason", nil, "`REASON` as the registrant reads it; may be repeated")
+	if verdict == "accept" {
+		cmd.Flags().BoolVar(&sameItems, "same-items", false, "confirm that each item which the report only guesses is a new version of the one that it names")
+	}
 	return cmd
 }

@@ -28,6 +28,7 @@ type amendedView struct {
 	Unchanged  uint32 `json:"unchanged"`
 	Uncompared bool   `json:"uncompared,omitempty"`
 	Outcome    string `json:"outcome"` // for left-out items: stay, return or leave
+	ToCheck    uint32 `json:"to_check,omitempty"`
 }
 
 type differenceView struct {
@@ -38,6 +39,12 @@ type differenceView struct {
 	Fields []fieldChangeView `json:"fields,omitempty"`
 	Files  []fileChangeView  `json:"files,omitempty"`
 	More   uint32            `json:"more,omitempty"` // fields and files that are not listed
+
+	Guessed       bool              `json:"guessed,omitempty"`        // it gets only the restrictions of the item, unless the officer confirms it
+	Destroyed     bool              `json:"destroyed,omitempty"`      // the item would return
+	Kept          []fieldChangeView `json:"kept,omitempty"`           // elements that stay as before, whatever the amendment states
+	KeptScans     uint32            `json:"kept_scans,omitempty"`     // new scans that stay with it
+	FilesConflict bool              `json:"files_conflict,omitempty"` // one of these takes the place of changed files
 }
 
 type fieldChangeView struct {
@@ -90,11 +97,17 @@ func NoteAmendment(ctx context.Context, a *cli.App, c *rpc.Client, id string) {
 func (v *comparisonView) add(page *nodepb.AmendmentComparison) {
 	v.Records = []amendedView{}
 	for _, r := range page.GetRecords() {
-		v.Records = append(v.Records, amendedView{r.GetNumber(), r.GetAdded(), r.GetChanged(), r.GetLeftOut(), r.GetUnchanged(), r.GetUncompared(), r.GetOutcome()})
+		v.Records = append(v.Records, amendedView{
+			r.GetNumber(), r.GetAdded(), r.GetChanged(), r.GetLeftOut(), r.GetUnchanged(), r.GetUncompared(), r.GetOutcome(), r.GetToCheck(),
+		})
 	}
 
 	for _, d := range page.GetDifferences() {
 		x := differenceView{Kind: d.GetKind(), Item: d.GetItem(), Code: d.GetCode(), Title: d.GetTitle(), More: d.GetMore()}
+		x.Guessed, x.Destroyed, x.KeptScans, x.FilesConflict = d.GetGuessed(), d.GetDestroyed(), d.GetKeptScans(), d.GetFilesConflict()
+		for _, f := range d.GetKept() {
+			x.Kept = append(x.Kept, fieldChangeView{f.GetName(), f.GetBefore(), f.GetAfter()})
+		}
 		for _, f := range d.GetFields() {
 			x.Fields = append(x.Fields, fieldChangeView{f.GetName(), f.GetBefore(), f.GetAfter()})
 		}
@@ -107,6 +120,9 @@ func (v *comparisonView) add(page *nodepb.AmendmentComparison) {
 
 func (r amendedView) summary() string {
 	text := fmt.Sprintf("amends %s: %d items added, %d changed, %d left out, %d unchanged", r.Number, r.Added, r.Changed, r.LeftOut, r.Unchanged)
+	if r.ToCheck > 0 {
+		text += fmt.Sprintf(", %d to check", r.ToCheck)
+	}
 	if r.Uncompared {
 		text = fmt.Sprintf("amends %s: an item list cannot be read, so all items count as left out", r.Number)
 	} else if r.LeftOut == 0 {
@@ -133,6 +149,9 @@ func (v *comparisonView) text(w io.Writer) {
 	words := strings.NewReplacer("_", " ")
 	for _, d := range v.Differences {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", words.Replace(d.Kind), d.Item, term.Safe(d.Code), term.Safe(d.Title))
+		for _, note := range d.notes() {
+			fmt.Fprintf(w, "\t\t\t  %s\n", note)
+		}
 		for _, f := range d.Fields {
 			fmt.Fprintf(w, "\t\t\t  %s: %s → %s\n", term.Safe(f.Name), term.Safe(f.Before), term.Safe(f.After))
 		}
@@ -143,4 +162,23 @@ func (v *comparisonView) text(w io.Writer) {
 			fmt.Fprintf(w, "\t\t\t  and %d more\n", d.More)
 		}
 	}
+}
+
+// notes say what the item keeps from its earlier version, or lacks.
+func (d differenceView) notes() (all []string) {
+	if d.Destroyed {
+		all = append(all, "it was destroyed, and returns only if two officers say so")
+	}
+	if d.Guessed {
+		all = append(all, "it may be another item, so only restrictions pass on; accept with --same-items if it is the same")
+	}
+	for _, f := range d.Kept {
+		all = append(all, fmt.Sprintf("%s stays %q, although the amendment states %q", term.Safe(f.Name), term.Safe(f.Before), term.Safe(f.After)))
+	}
+	if d.FilesConflict {
+		all = append(all, "a new scan has replaced its files, and stays in place of the amendment's")
+	} else if d.KeptScans > 0 {
+		all = append(all, fmt.Sprintf("%d new scans stay with it", d.KeptScans))
+	}
+	return all
 }

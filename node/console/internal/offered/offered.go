@@ -21,9 +21,11 @@ func ForRecord(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
 	if own && !blocked {
 		paths = append(ForVersion(rec), "records/inspect")
 	}
-	if held := registry.Held(rec.GetRecord()); held && !IsMe(me, LiftingBy(rec)) {
+	if rec.GetHeld() && !IsMe(me, LiftingBy(rec)) {
 		paths = append(paths, "records/lift")
-	} else if !held && (own || !rec.GetUndisclosed()) {
+	}
+	keepsAll := func(h *registrypb.HoldRecord) bool { return h.GetLiftedAtMillis() == 0 && len(h.GetItems()) == 0 }
+	if !slices.ContainsFunc(rec.GetRecord().GetHolds(), keepsAll) && (own || !rec.GetUndisclosed()) {
 		paths = append(paths, "records/hold")
 	}
 	switch {
@@ -36,6 +38,17 @@ func ForRecord(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
 		paths = append(paths, "records/confirm-cancellation")
 	}
 	return paths
+}
+
+// ForItem returns the path of the job that holds an item, or lifts its hold; "" if neither applies.
+func ForItem(x *nodepb.Item, me *nodepb.MeReply) string {
+	switch {
+	case x.GetDestroyedAtMillis() != 0, x.GetScanOf() != "", x.GetHeld() && IsMe(me, x.GetLiftingBy()):
+		return ""
+	case x.GetHeld():
+		return "records/lift"
+	}
+	return "records/hold"
 }
 
 // ForPurge returns the path of the job with which the purge of a record begins or goes on, if the record is the centre's.

@@ -27,11 +27,23 @@ func (r *Request) itemVerdicts(f *Form, items []*nodepb.DueRecordItem, choices [
 			if it.GetSharedFiles() > 0 {
 				hints = append(hints, r.Text("disposals.shared", it.GetSharedFiles()))
 			}
+			hints = append(hints, r.endedHint(rec)...)
 			f.Label(it.GetTitle(), strings.Join(hints, " · "))
 		}
 		items = items[n:]
 	}
 	return verdicts
+}
+
+// endedHint tells an item's earlier copies from the one in force.
+func (r *Request) endedHint(rec *nodepb.DueRecord) []string {
+	switch rec.GetState() {
+	case "cancelled":
+		return []string{r.Text("disposals.cancelled")}
+	case "superseded":
+		return []string{r.Text("disposals.superseded")}
+	}
+	return nil
 }
 
 // keptContainers lists the files that keep items beyond their terms.

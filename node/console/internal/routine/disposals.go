@@ -122,6 +122,8 @@ func appraise(r *Request, withoutTerm bool) error {
 		}
 		if rec.GetLeftOut() {
 			hint += " · " + r.Text("disposals.left_out")
+		} else {
+			hint = strings.Join(append([]string{hint}, r.endedHint(rec)...), " · ")
 		}
 		f.Label(cmp.Or(rec.GetTitle(), rec.GetNumber()), hint)
 		verdicts = appendVerdict(verdicts, rec.GetNumber(), verdict)

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/item"
 )
 
 func recordJobs() []Job {
@@ -94,8 +95,32 @@ func confirmCancellation(r *Request) error {
 	return r.done(failure(r.Records.Cancel(r.Ctx, &nodepb.CancelRequest{Number: r.id(), Seed: seen})))
 }
 
+// withHoldReason is [withReason] for a record or one item.
+func withHoldReason(r *Request, do func(reason string) error) error {
+	id, notItem := item.ParseID(r.id())
+	if notItem != nil {
+		return withReason(r, do)
+	}
+	x, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: id.String()})
+	if err != nil {
+		return err
+	}
+
+	r.page.Back = "items/" + url.PathEscape(x.GetId())
+	s := r.section("")
+	r.fact(s, "column.title", x.GetTitle())
+	r.fact(s, "item.code", x.GetCode())
+	r.fact(s, "item.id", x.GetId())
+
+	f := r.form()
+	if reason := f.Text("reason", "", required); f.Accepted() {
+		return do(reason)
+	}
+	return nil
+}
+
 func holdRecord(r *Request) error {
-	return withReason(r, func(reason string) error {
+	return withHoldReason(r, func(reason string) error {
 		holds, err := r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})
 		if first(holds.GetHolds(), (*nodepb.RecordHold).GetPending) != nil {
 			r.result(look, r.Text("hold.pending"))
@@ -106,9 +131,12 @@ func holdRecord(r *Request) error {
 }
 
 func liftHold(r *Request) error {
-	return withReason(r, func(reason string) error {
+	return withHoldReason(r, func(reason string) error {
 		holds, err := r.Disposals.Lift(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})
-		if first(holds.GetHolds(), func(h *nodepb.RecordHold) bool { return h.GetCentre() == r.Me.GetCode() && h.GetLiftedAtMillis() == 0 }) != nil {
+		awaitsSecond := func(h *nodepb.RecordHold) bool {
+			return h.GetCentre() == r.Me.GetCode() && h.GetLiftedAtMillis() == 0 && h.GetLiftingBy() != ""
+		}
+		if first(holds.GetHolds(), awaitsSecond) != nil {
 			return r.prepared(err)
 		}
 		return r.done(err)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -111,6 +110,7 @@ type paper struct {
 	t    *certificate.Texts
 
 	confirmed *verification.Proof // the uploaded proof, or else the one that is made for a number and its code
+	now       itemlist.Now        // of an item
 }
 
 // Check answers a question.
@@ -141,6 +141,12 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	if code := typed.Code(q.Code); (len(q.Proof) == 0 || code != "") && !certificate.MatchesCode(hidden.Seed, p.name, code) {
 		return nil, ErrNoMatch
 	}
+	if p.id.Ordinal != 0 {
+		if p.now, err = k.c.Lists.Now(ctx, p.rec, p.id.Ordinal); err != nil {
+			return nil, err
+		}
+	}
+
 	authority, _ := k.c.Info.NamesOf(p.rec)
 	area := k.c.Ledger.State().Divisions().FullNameAt(p.rec.GetAuthority(), p.rec.GetRegisteredAtMillis())
 	a := &Answer{Facts: []certificate.Row{
@@ -183,7 +189,7 @@ func (k *Checker) find(number string) (*registrypb.Record, error) {
 func (k *Checker) status(p paper, a *Answer) error {
 	standing := recordinfo.StandingOf(p.rec)
 	if p.id.Ordinal != 0 {
-		standing = recordinfo.ItemStanding(p.rec, p.id.Ordinal)
+		standing = p.now.Standing
 	}
 	switch changes := p.t.Changes(rpc.LaterOf(standing.Events(p.name))); {
 	case !standing.InForce():
@@ -240,7 +246,7 @@ func (k *Checker) record(ctx context.Context, p paper, a *Answer) error {
 		return err
 	}
 	if a.Facts = append(a.Facts, sheet.Facts...); !p.File.IsZero() {
-		a.file = p.verdict(k.holds(ctx, p.rec, p.File))
+		a.file = k.fileOfRecord(ctx, p)
 	}
 	return k.certify(p, v, a)
 }
@@ -252,13 +258,64 @@ func (k *Checker) holds(ctx context.Context, rec *registrypb.Record, file digest
 		err = bag.Each(ctx, file.Algorithm(), func(_ []byte, sum digest.Digest, _ string) { found = found || sum == file })
 	}
 	if err == nil && !found {
-		err = k.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error { found = found || has(it, file); return nil })
+		err = k.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
+			found = found || itemlist.HasFile(it.Files, file)
+			return nil
+		})
 	}
 	return found, err
 }
 
-func has(it *item.Item, file digest.Digest) bool {
-	return slices.ContainsFunc(it.Files, func(f item.File) bool { return f.SHA256 == file.Hex() || f.SM3 == file.Hex() })
+// itemVerdict tells of a file whether it is the item's now.
+func (p paper) itemVerdict(registered bool) Part {
+	switch present, err := p.now.HasFile(p.File, registered); {
+	case registered && p.now.Standing.Gone():
+		return Part{p.t.Text("web.file_destroyed"), bad}
+	case err != nil || present == registered:
+		return p.verdict(present, err)
+	case present:
+		return Part{p.t.Text("web.file_newer"), good}
+	}
+	return Part{p.t.Text("web.file_replaced"), bad}
+}
+
+// fileOfRecord tells of a file that a record has whether its item has lost it since.
+func (k *Checker) fileOfRecord(ctx context.Context, p paper) Part {
+	found, err := k.holds(ctx, p.rec, p.File)
+	if err != nil || !found {
+		return p.verdict(found, err)
+	}
+
+	standings, err := k.c.Lists.FileStandings(ctx, p.rec)
+	switch x, differs := standings[p.File.Hex()]; {
+	case err == nil && !differs && len(p.rec.GetContinuedBy()) > 0:
+		return k.fileOfVersion(ctx, p)
+	case err != nil || !differs:
+		return p.verdict(true, err)
+	case x.Ended.Reason == recordinfo.InForce:
+		return Part{p.t.Text("web.file_stays"), good}
+	case x.Ended.Reason == recordinfo.Rescanned:
+		return Part{p.t.Text("web.file_replaced"), bad}
+	}
+	return Part{p.t.Text("web.file_destroyed"), bad}
+}
+
+// fileOfVersion tells of a record's file whether the later version of its item still has it.
+func (k *Checker) fileOfVersion(ctx context.Context, p paper) Part {
+	ordinal := 0
+	err := k.c.Lists.EachRegistered(ctx, p.rec, func(id item.ID, it *item.Item) error {
+		if ordinal == 0 && itemlist.HasFile(it.Files, p.File) {
+			ordinal = id.Ordinal
+		}
+		return nil
+	})
+	if err == nil && ordinal != 0 {
+		p.now, err = k.c.Lists.Now(ctx, p.rec, ordinal)
+	}
+	if err != nil {
+		return p.verdict(true, err)
+	}
+	return p.itemVerdict(true)
 }
 
 func (p paper) verdict(found bool, err error) Part {
@@ -297,7 +354,7 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 	}
 	a.Facts = append(a.Facts, certificate.Row{Name: p.t.Field(tlog.FieldRegisteredAt), Value: v.Record.RegisteredAt.Format(time.DateTime)})
 	if !p.File.IsZero() {
-		a.file = p.verdict(has(v.Item, p.File), nil)
+		a.file = p.itemVerdict(itemlist.HasFile(v.Item.Files, p.File))
 	}
 	return k.certify(p, v.Record, a)
 }

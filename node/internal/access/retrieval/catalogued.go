@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/nodepb"
@@ -23,6 +22,7 @@ import (
 // centre's own conversions are left out: they repeat their originals, and can be made again.
 func (s *Service) keepInForce(records map[uint64]payload, before uint64) error {
 	selected := len(records)
+	lineage := s.ledger.State().Lineage()
 	var scans []*registrypb.Record
 	for seq := range records {
 		rec, err := s.ledger.State().RecordBySeq(seq)
@@ -38,11 +38,9 @@ func (s *Service) keepInForce(records map[uint64]payload, before uint64) error {
 			continue
 		}
 
-		own, err := recordinfo.ScanRecords(s.ledger.State(), rec)
-		if err != nil {
-			return err
+		for _, some := range lineage.Scans(rec) {
+			scans = append(scans, some.Record)
 		}
-		scans = append(scans, own...)
 	}
 
 	for _, rec := range scans {
@@ -55,7 +53,7 @@ func (s *Service) keepInForce(records map[uint64]payload, before uint64) error {
 	if selected > 0 && len(records) == 0 {
 		return message.New("use.none_in_force").Wrap(rpc.ErrNotFound)
 	}
-	return nil
+	return lineage.Err()
 }
 
 // leaving is what such a restore takes of a record and its scans.
@@ -84,19 +82,36 @@ func (l *leaving) close(e *itemlist.Entry, why error) {
 	}
 }
 
-// leavingOf reads the items of a record, or for a record of scans those of its original.
-func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *grant) (_ *leaving, err error) {
-	if x := rec.GetScanOf(); x != nil {
-		if rec, err = s.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
+// leavingOf reads the items of a record, or for a record of scans those of the records with their items.
+func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *grant) (*leaving, error) {
+	l := &leaving{closed: map[fileOf]error{}}
+	if rec.GetScanOf() == nil {
+		return l, s.addLeaving(ctx, l, rec, g)
+	}
+
+	o, err := s.lists.Original(rec)
+	if err != nil {
+		return nil, err
+	}
+	for _, part := range o.Parts() {
+		original, err := s.ledger.State().RecordBySeq(part.Record.GetSeq()) // with its block
+		if err == nil && (len(o.Parts()) == 1 || registry.MayHaveItemsInForce(original)) {
+			err = s.addLeaving(ctx, l, original, g)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
+	return l, nil
+}
+
+func (s *Service) addLeaving(ctx context.Context, l *leaving, rec *registrypb.Record, g *grant) error {
 	if g.unit != "" && g.unit != registry.CurrentUnit(rec) { // it was assigned during the restore
-		return nil, rpc.ErrDenied
+		return rpc.ErrDenied
 	}
 	fonds := s.fondsIn(g, rec)
-	decide, l := s.restoreDecider(ctx), &leaving{closed: map[fileOf]error{}}
-	return l, s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+	decide := s.restoreDecider(ctx)
+	return s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
 		e, it := c.Entry, c.Item
 		if it.Accompanying {
 			return nil
@@ -183,7 +198,11 @@ func (s *Service) sendRowsOf(ctx context.Context, rec *registrypb.Record, items 
 
 	itemlist.MarkReplacedPages(items)
 	for _, it := range items {
-		if err := out.row(it, decided.rowElements(it)); err != nil {
+		elements := decided.rowElements(it)
+		if err := decided.lineage.Err(); err != nil {
+			return err
+		}
+		if err := out.row(it, elements); err != nil {
 			return err
 		}
 	}

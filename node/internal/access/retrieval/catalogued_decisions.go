@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -18,20 +17,13 @@ import (
 // recordDecisions is what officers have decided on a record, as far as the next archive must know it. Their reasons stay here, because
 // the next archive shows every element to its readers.
 type recordDecisions struct {
-	holds  []*registrypb.HoldRecord // also lifted ones, and those on its scans
-	opened map[int]bool             // by ordinal; false for an item that was kept closed or withdrawn
+	lineage *registry.Lineage
+	opened  map[int]bool // by ordinal; false for an item that was kept closed or withdrawn
 }
 
 func (s *Service) decisionsOn(ctx context.Context, rec *registrypb.Record) (d recordDecisions, _ error) {
-	scans, err := recordinfo.ScanRecords(s.ledger.State(), rec)
-	if err != nil {
-		return d, err
-	}
-	for _, r := range append(scans, rec) {
-		d.holds = append(d.holds, r.GetHolds()...)
-	}
-
-	d.opened, err = s.reviews(ctx, rec)
+	opened, err := s.reviews(ctx, rec)
+	d.lineage, d.opened = s.ledger.State().Lineage(), opened
 	return d, err
 }
 
@@ -54,8 +46,8 @@ func (d recordDecisions) rowElements(it *itemlist.Current) []*nodepb.ItemElement
 		replace(itemlist.AppraisedElement, "")
 	}
 
-	if len(d.holds) > 0 {
-		replace(itemlist.HeldElement, d.heldSince())
+	if holds := d.lineage.Holds(it.Version()); len(holds) > 0 {
+		replace(itemlist.HeldElement, heldSince(holds))
 	}
 
 	if opened, decided := d.opened[it.ID.Ordinal]; opened {
@@ -72,9 +64,9 @@ func (d recordDecisions) rowElements(it *itemlist.Current) []*nodepb.ItemElement
 }
 
 // heldSince returns the day of the oldest hold in force, or "" if all are lifted.
-func (d recordDecisions) heldSince() string {
+func heldSince(holds []registry.Hold) string {
 	var millis []int64
-	for _, h := range d.holds {
+	for _, h := range holds {
 		if h.GetLiftedAtMillis() == 0 {
 			millis = append(millis, h.GetHeldAtMillis())
 		}

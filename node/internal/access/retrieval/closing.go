@@ -30,7 +30,14 @@ func (s *Service) EndApprovals(ctx context.Context, by string, items []item.ID) 
 		if err != nil {
 			return nil, err
 		}
+		lineage := s.ledger.State().Lineage()
 		closed[itemPlace{rec.GetSeq(), ordinal}] = rec
+		for _, v := range lineage.Earlier(registry.Version{Record: rec, Ordinal: ordinal}) {
+			closed[itemPlace{v.Record.GetSeq(), v.Ordinal}] = v.Record
+		}
+		if err := lineage.Err(); err != nil {
+			return nil, err
+		}
 	}
 
 	approved, err := s.approvedByOfficers(ctx)
@@ -79,7 +86,8 @@ func (s *Service) originalOf(id item.ID) (_ *registrypb.Record, ordinal int, _ e
 	if err != nil || original.Record == nil {
 		return rec, id.Ordinal, err
 	}
-	return original.Record, original.Ordinal(id.Ordinal), nil
+	part := original.For(id.Ordinal)
+	return part.Record, part.Ordinal(id.Ordinal), nil
 }
 
 // approvedByOfficers returns the requests under which an officer's approval still gives something out. Those for opened items are not

@@ -27,7 +27,8 @@ func (s *Service) isArchive(keeper string) bool {
 
 // inCustody reports whether a record of this centre is among the archive's holdings. A conversion or a new scan is held with its original.
 func (s *Service) inCustody(rec *registrypb.Record) bool {
-	if storage.NotDestroyed(rec) != nil || registry.StateOf(rec) == life.Cancelled {
+	isCancelled := registry.StateOf(rec) == life.Cancelled && len(rec.GetLeftOut()) == 0 // scans can outlive their import
+	if storage.NotDestroyed(rec) != nil || isCancelled {
 		return false
 	}
 	if rec.GetScanOf() == nil && (rec.GetTransferredAtMillis() != 0 || s.isArchive(registry.CurrentUnit(rec))) {
@@ -38,15 +39,29 @@ func (s *Service) inCustody(rec *registrypb.Record) bool {
 	if err != nil || o.Record == nil || o.ByUnit {
 		return false
 	}
-	source := o.Files
 	if o.Scans {
-		source = o.Record.GetSeq()
+		return s.holdsScanned(o)
 	}
-	original, err := s.ledger.State().RecordBySeq(source) // with its block
+
+	original, err := s.ledger.State().RecordBySeq(o.Files) // with its block
 	if err != nil || !s.inCustody(original) {
 		return false
 	}
-	return o.Scans || original.GetRegistrant() == rec.GetRegistrant() && (!s.holdsOnlyLeftOut(original) || registry.ItemInForce(original, o.Ordinal(1)))
+	return original.GetRegistrant() == rec.GetRegistrant() && (!s.holdsOnlyLeftOut(original) || registry.ItemInForce(original, o.Ordinal(1)))
+}
+
+// holdsScanned reports whether the archive holds the items of some scans, as far as these have not ended.
+func (s *Service) holdsScanned(o recordinfo.Original) (held bool) {
+	for _, part := range o.Parts() {
+		original, err := s.ledger.State().RecordBySeq(part.Record.GetSeq()) // with its block
+		switch {
+		case err == nil && s.inCustody(original):
+			held = true
+		case err != nil || registry.MayHaveItemsInForce(original):
+			return false
+		}
+	}
+	return held
 }
 
 // holdsOnlyLeftOut reports whether a record was superseded when its unit transferred it, so that the replaced items stayed the unit's.

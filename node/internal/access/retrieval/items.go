@@ -136,6 +136,9 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if err := s.records.AddConversions(ctx, e.Record, e.ID, v); err != nil {
 		return nil, err
 	}
+	if err := s.addVersions(ctx, e.Entry, v); err != nil {
+		return nil, err
+	}
 	if call.RequireOwnCentre(ctx, s.cfg.Centre) != nil {
 		return v, nil
 	}
@@ -204,7 +207,11 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 	if found[0].Destroyed() {
 		reply.State = "destroyed"
 	}
-	reply.Changes = recordinfo.ItemStanding(e.Record, e.ID.Ordinal).Events(e.ID.String())
+	now, err := s.lists.Now(ctx, e.Record, e.ID.Ordinal)
+	if err != nil {
+		return nil, err
+	}
+	reply.Changes = now.Standing.Events(e.ID.String())
 	if req.GetAsRegistered() {
 		e = e.WithoutCorrection()
 	}

@@ -33,7 +33,9 @@ func (s *Service) replacementsIn(ctx context.Context, number string) *replacemen
 		return &replacements{unknown: true}
 	}
 	original, err := s.lists.Original(rec)
-	if err == nil && len(rec.GetScans())+len(original.Record.GetScans()) == 0 {
+	lineage := s.ledger.State().Lineage()
+	unscanned := !original.Scans && len(lineage.Scans(rec))+len(lineage.Scans(original.Record)) == 0
+	if unscanned && err == nil && lineage.Err() == nil {
 		return &replacements{}
 	}
 

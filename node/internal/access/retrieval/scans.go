@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -43,16 +42,17 @@ func (s *Service) addScans(ctx context.Context, c *itemlist.Current, v *nodepb.I
 
 // addUnreadScans says what the registry knows of an item's scans, so that the item is still shown while their lists cannot be read.
 func (s *Service) addUnreadScans(e *itemlist.Entry, v *nodepb.Item) error {
-	records, err := recordinfo.ScanRecords(s.ledger.State(), e.Record)
-	for _, rec := range records {
-		id := item.ID{Record: rec.GetNumber(), Ordinal: 1 + slices.Index(rec.GetScanOf().GetOrdinals(), uint32(e.ID.Ordinal))}
+	lineage := s.ledger.State().Lineage()
+	for _, scans := range lineage.Scans(e.Record) {
+		rec := scans.Record
+		id := item.ID{Record: rec.GetNumber(), Ordinal: 1 + slices.Index(scans.Items, e.ID.Ordinal)}
 		if id.Ordinal > 0 && registry.ItemInForce(rec, id.Ordinal) {
 			v.Scans = append(v.Scans, &nodepb.ItemScan{
 				Id: id.String(), Record: id.Record, RegisteredAtMillis: rec.GetRegisteredAtMillis(), Closed: WhyClosed(rpc.ErrLost),
 			})
 		}
 	}
-	return err
+	return lineage.Err()
 }
 
 // partsUnder returns those of an item's present renditions that go out under a request, or with a nil one. A scan that is not opened needs
@@ -107,7 +107,7 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	for _, c := range items {
 		e := c.Entry
 		if g.use != nil {
-			if err := errors.Join(checkNotReplaced(c), s.checkNoScanEnded(g.use, c)); err != nil {
+			if err := errors.Join(checkNotReplaced(c), s.checkNoScanEnded(g.use, c), s.checkNotChanged(g.use, c)); err != nil {
 				return nil, err
 			}
 		}

@@ -120,6 +120,9 @@ func (s *Service) useFilterOf(ctx context.Context, req *nodepb.ListUsesRequest) 
 	if strings.ContainsAny(folded(req.GetText()), "0123456789") { // a name is found without the index
 		f.items, err = s.search.ByCode(ctx, req.GetText())
 	}
+	if err == nil {
+		f.items, err = s.withEarlierVersions(f.items)
+	}
 	return f, err
 }
 

@@ -9,12 +9,13 @@ func (f *Findings) markRecords() (err error) {
 		if x.ConversionDiffers, err = recordinfo.ConversionDiffers(f.service.c.Ledger.State(), x.Position); err != nil {
 			return err
 		}
-		x.Lost = f.service.c.Losses.Has(x.Number) // after the content was read, which may have shown it
 
 		rec, err := f.service.c.Ledger.State().RecordBySeq(x.Position)
 		if err != nil {
 			return err
 		}
+		x.Lost = f.service.c.Losses.Has(rec.GetNumber()) // after the content was read, which may have shown it
+
 		caveats, err := recordinfo.UnnamedCaveats(f.service.c.Keys, rec)
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/filelist"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/host/call"
@@ -45,6 +46,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Catalogue    *catalogue.Catalogue
 	Files        *filelist.Lists
+	Lists        *itemlist.Lists
 	Asks         *call.Limiter // bounds the requests of one account, which stay in the registry for ever
 	Info         *recordinfo.Reader
 	Records      *records.Service
@@ -437,6 +439,8 @@ type Findings struct {
 	service *Service
 	Report  *certificate.Report
 	seqs    []uint64 // of the records that it names, or that somebody wanted to pass a certificate off for
+
+	standings map[uint64]map[string]itemlist.FileStanding // by position, see [itemlist.Lists.FileStandings]
 }
 
 // findings answers a question from the registry as it is now, the lists of files that its leaves commit to, and the repository.
@@ -509,7 +513,7 @@ func (f *Findings) Settle() {
 // reported has the standings that released verifiers read. They refuse a report with any other.
 var reported = map[recordinfo.Reason]certificate.Standing{
 	recordinfo.Amended: certificate.Superseded, recordinfo.Cancelled: certificate.Cancelled,
-	recordinfo.Disposed: certificate.Destroyed, recordinfo.Expired: certificate.Destroyed,
+	recordinfo.Disposed: certificate.Destroyed, recordinfo.Expired: certificate.Destroyed, recordinfo.Rescanned: certificate.Superseded,
 }
 
 // name adds a record to the report, as of the size of the log that the report is about, and returns its number. A report has no
@@ -593,7 +597,10 @@ func (f *Findings) filesOf(ctx context.Context, rec *registrypb.Record, i Inquir
 		case err != nil: // of the one list that counts
 			f.Report.Unread = 1
 		case found != nil:
-			x.Result, x.Numbers = certificate.Yes, []string{rec.GetNumber()}
+			x.Result = certificate.Yes
+			if err := f.nameFor(ctx, &x, rec, d); err != nil {
+				return err
+			}
 		}
 		f.Report.Findings = append(f.Report.Findings, x)
 	}
@@ -635,11 +642,9 @@ func (f *Findings) files(ctx context.Context, i Inquiry) error {
 				x.More = true
 				break
 			}
-			number, err := f.name(rec)
-			if err != nil {
+			if err := f.nameFor(ctx, &x, rec, d); err != nil {
 				return err
 			}
-			x.Numbers = append(x.Numbers, number)
 		}
 		if more && len(x.Numbers) == 0 {
 			f.Report.Unread = max(f.Report.Unread, 1)

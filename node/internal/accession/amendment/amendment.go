@@ -5,14 +5,12 @@ package amendment
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"io"
 	"log/slog"
 	"strconv"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -21,7 +19,6 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -34,7 +31,7 @@ type Config struct {
 	Ledger       *ledger.Ledger
 	Outbox       *ledger.Outbox
 	Repositories *storage.Repositories
-	Lists        *itemlist.Lists
+	Continuity   *continuity.Service
 	Quarantine   *intake.Quarantine
 	Issuer       func(unit string) (string, error) // the officer who has issued a unit's first key, or ""
 }
@@ -92,7 +89,7 @@ func (s *Service) MayAccept(sub *intake.Submission, officer identity.Subject) er
 }
 
 // Sign returns the authority's word that a record of an accepted submission takes the place of a registered one.
-func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest.Digest, sub *intake.Submission, ordinal int) (*registrypb.Amendment, error) {
+func (s *Service) Sign(keys *keyring.SigningKeys, id digest.Digest, sub *intake.Submission, ordinal int, c *continuity.Continuation) (*registrypb.Amendment, error) {
 	state := s.c.Ledger.State()
 	network, err := state.Network()
 	if err != nil {
@@ -109,77 +106,12 @@ func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest
 
 	out := &registrypb.Amendment{Number: old.GetNumber(), Seq: old.GetSeq(), Seed: make([]byte, tlog.SeedSize)}
 	rand.Read(out.Seed)
-	if out.LeftOut, err = s.leftOut(ctx, old, id, sub, ordinal); err != nil {
-		return nil, err
+	if outcomeFor(old) == outcomeStay {
+		out.LeftOut = staying(c)
 	}
 	statement := tlog.SupersessionStatement(network.GetOrigin(), old.GetNumber(), old.GetSeq(), id.Hex()+"/"+strconv.Itoa(ordinal))
 	out.Signature, err = keys.SignFor(state, state.Size(), statement)
 	return out, err
-}
-
-// leftOut returns the items of old that stay in force when a record of an accepted submission is registered.
-func (s *Service) leftOut(ctx context.Context, old *registrypb.Record, id digest.Digest, sub *intake.Submission, ordinal int) ([]*registrypb.ItemRange, error) {
-	if outcomeFor(old) == outcomeLeave {
-		return nil, nil
-	}
-	c, err := s.compareSubmitted(ctx, old, id, sub, ordinal)
-	if err != nil {
-		return nil, err
-	}
-	return c.staying(), nil
-}
-
-// compareSubmitted compares a record in the quarantine with the one that it amends.
-func (s *Service) compareSubmitted(ctx context.Context, old *registrypb.Record, id digest.Digest, sub *intake.Submission, ordinal int) (comparison, error) {
-	unit, _ := s.c.Ledger.State().Unit(sub.Registrant) // it only supplies a default
-	open := func(path string) (io.ReadCloser, error) { return s.c.Quarantine.Open(id, ordinal, path) }
-
-	var after []*item.Item
-	err := itemlist.Preview(ctx, &sub.Records[ordinal], itemlist.Origin{UnitFonds: unit.GetFonds()}, open, func(it *item.Item) {
-		if !it.Accompanying {
-			after = append(after, it)
-		}
-	})
-	return s.compareWith(ctx, old, after, err)
-}
-
-// compareRegistered compares a registered amendment with the record that it has superseded.
-func (s *Service) compareRegistered(ctx context.Context, old, amendment *registrypb.Record) (comparison, error) {
-	after, err := s.list(ctx, amendment)
-	return s.compareWith(ctx, old, after.items, err)
-}
-
-// compareWith fails only if ctx ends. A list that cannot be read holds up no amendment, since that is how a damaged record is replaced.
-func (s *Service) compareWith(ctx context.Context, old *registrypb.Record, after []*item.Item, unread error) (comparison, error) {
-	if old.GetDestroyedAtMillis() != 0 { // as after a purge: nothing is left to keep
-		return compare(listing{}, after), ctx.Err()
-	}
-	before, err := s.list(ctx, old)
-	if ctx.Err() != nil {
-		return comparison{}, ctx.Err()
-	}
-	if err := errors.Join(unread, err); err != nil {
-		s.c.Log.Warn("an amendment cannot be compared with its record", "seq", old.GetSeq(), "err", err)
-		return comparison{uncompared: true}, nil
-	}
-	return compare(before, after), nil
-}
-
-func (s *Service) list(ctx context.Context, rec *registrypb.Record) (l listing, err error) {
-	err = s.c.Lists.EachArrived(ctx, rec, func(c *itemlist.Current) error {
-		it := c.Item
-		for _, scan := range c.Renditions.Scans() { // they would leave the holdings with their item
-			for _, f := range scan.Item.Files {
-				f.Path = scan.ID.Record + "/" + f.Path
-				it.Files = append(it.Files, f)
-			}
-		}
-		if !it.Accompanying && !c.Destroyed() {
-			l.items, l.ordinals = append(l.items, it), append(l.ordinals, c.ID.Ordinal)
-		}
-		return c.Unlisted()
-	})
-	return l, err
 }
 
 func commandOf(c *registrypb.ChangeLeftOut) *registrypb.Command {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
@@ -18,17 +19,21 @@ const (
 	kindAdded        = "added"
 )
 
-// listing is the items of a record, without accompanying files and destroyed items.
-type listing struct {
-	items    []*item.Item
-	ordinals []int
-}
-
 // difference is an item that an amendment does not repeat as it was.
 type difference struct {
 	kind          string
-	ordinal       int        // in the amended record; 0 for an added item
-	before, after *item.Item // one may be nil
+	earlier       *continuity.Earlier // nil for an added item
+	before, after *item.Item          // one may be nil; after is described as it will be
+
+	guessed, destroyed bool
+	kept               []item.Change // from what the amendment states to what stays
+	scans              int
+	filesConflict      bool
+}
+
+// needsCheck reports what an officer would not expect from the amendment alone.
+func (d difference) needsCheck() bool {
+	return d.guessed || d.destroyed || len(d.kept) > 0 || d.filesConflict
 }
 
 // comparison is what an amendment does to the items of a record.
@@ -38,43 +43,84 @@ type comparison struct {
 	uncompared              bool // one of the two lists cannot be read
 }
 
-// compare counts an item as left out unless the amendment has a counterpart of it and of each of its files.
-func compare(before listing, after []*item.Item) (c comparison) {
-	counterparts, added := pair(before.items, after, itemRules())
-	for i, it := range before.items {
-		d := difference{kind: kindLeftOut, ordinal: before.ordinals[i], before: it}
-		if counterparts[i] == unpaired {
-			c.leftOut = append(c.leftOut, d)
-			continue
-		}
+// compare counts an item as left out unless a line replaces it.
+func compare(continued *continuity.Continuation) (c comparison) {
+	if continued.Uncompared != nil {
+		return comparison{uncompared: true}
+	}
 
-		d.after = after[counterparts[i]]
-		switch files := d.files(); {
-		case len(files) > 0 && files[0].GetKind() == kindLeftOut:
+	shown, paired := map[item.ID]bool{}, map[*item.Item]bool{}
+	continued.EachLine(func(stated, described *item.Item, pairs []continuity.Pair) {
+		d := differenceOf(stated, described, pairs)
+		paired[stated] = true
+		switch best := pairs[0]; {
+		case d.before == nil:
+			d.kind = kindAdded
+			c.added = append(c.added, d)
+			return
+		case !best.Replaces:
 			d.kind = kindFilesLeftOut
 			c.leftOut = append(c.leftOut, d)
-		case len(files) > 0 || len(d.fields()) > 0:
-			d.kind = kindChanged
+		case len(d.files()) > 0 || len(d.fields()) > 0 || d.needsCheck():
 			c.changed = append(c.changed, d)
 		default:
 			c.unchanged++
 		}
-	}
+		shown[pairs[0].ID()] = true
+	})
 
-	for _, it := range added {
-		c.added = append(c.added, difference{kind: kindAdded, after: it})
+	for _, e := range continued.Amended {
+		if !shown[e.ID()] {
+			c.leftOut = append(c.leftOut, difference{kind: kindLeftOut, earlier: e, before: asGiven(e)})
+		}
+	}
+	slices.SortStableFunc(c.leftOut, func(a, b difference) int { return a.earlier.Ordinal - b.earlier.Ordinal })
+	for _, it := range continued.Lines {
+		if !paired[it] && !it.Accompanying {
+			c.added = append(c.added, difference{kind: kindAdded, after: it})
+		}
 	}
 	return c
 }
 
+// asGiven returns an item as it is described now, with the files that its source gave last; nil if its list is gone.
+func asGiven(e *continuity.Earlier) *item.Item {
+	if e.Current == nil {
+		return nil
+	}
+	it := *e.Current.Item
+	it.Files = e.Current.SourceFiles()
+	return &it
+}
+
+func differenceOf(stated, described *item.Item, pairs []continuity.Pair) difference {
+	best := pairs[0]
+	d := difference{kind: kindChanged, earlier: best.Earlier, after: described, guessed: best.Unsure, kept: continuity.Overruled(stated, described, best)}
+	if best.Best {
+		d.before = asGiven(best.Earlier)
+	}
+	d.destroyed = slices.ContainsFunc(pairs, func(p continuity.Pair) bool { return p.Returns(stated) })
+
+	scans, conflict := best.KeptScans(stated)
+	d.scans, d.filesConflict = len(scans), conflict
+	return d
+}
+
 // staying returns the items that stay in force in the amended record.
-func (c comparison) staying() []*registrypb.ItemRange {
-	if c.uncompared {
+func staying(c *continuity.Continuation) []*registrypb.ItemRange {
+	if c.Uncompared != nil {
 		return allItems()
 	}
-	ordinals := make([]int, len(c.leftOut))
-	for i, d := range c.leftOut {
-		ordinals[i] = d.ordinal
+
+	replaced := map[*continuity.Earlier]bool{}
+	for _, p := range c.Pairs {
+		replaced[p.Earlier] = replaced[p.Earlier] || p.Replaces
+	}
+	var ordinals []int
+	for _, e := range c.Amended {
+		if !replaced[e] {
+			ordinals = append(ordinals, e.Ordinal)
+		}
 	}
 	return rangesOf(ordinals)
 }
@@ -106,9 +152,9 @@ func (d difference) files() []*nodepb.FileDifference {
 	}
 
 	var leftOut, others []*nodepb.FileDifference
-	counterparts, added := pair(before, after, fileRules())
+	counterparts, added := continuity.PairFiles(before, after)
 	for i, f := range before {
-		if j := counterparts[i]; j == unpaired {
+		if j := counterparts[i]; j == continuity.Unpaired {
 			leftOut = append(leftOut, &nodepb.FileDifference{Kind: kindLeftOut, Path: f.Path})
 		} else if after[j].SHA256 != f.SHA256 || after[j].Path != f.Path {
 			others = append(others, &nodepb.FileDifference{Kind: kindChanged, Path: after[j].Path})
@@ -125,20 +171,8 @@ func (d difference) fields() (fields []*nodepb.FieldDifference) {
 	if d.before == nil || d.after == nil {
 		return nil
 	}
-	before, after := itemlist.Elements(d.before), itemlist.Elements(d.after)
-	counterparts, added := pair(before, after, []rule[item.Element]{{key: func(e item.Element) string { return e.Name }}})
-
-	for i, e := range before {
-		value := ""
-		if j := counterparts[i]; j != unpaired {
-			value = after[j].Value
-		}
-		if value != e.Value {
-			fields = append(fields, &nodepb.FieldDifference{Name: e.Name, Before: e.Value, After: value})
-		}
-	}
-	for _, e := range added {
-		fields = append(fields, &nodepb.FieldDifference{Name: e.Name, After: e.Value})
+	for _, c := range itemlist.Differences(&item.Item{Metadata: itemlist.Elements(d.before)}, itemlist.Elements(d.after)) {
+		fields = append(fields, &nodepb.FieldDifference{Name: c.Name, Before: c.From, After: c.To})
 	}
 	return fields
 }

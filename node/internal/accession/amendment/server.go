@@ -19,7 +19,6 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -90,9 +89,11 @@ func (s *Service) amendedBySubmission(ctx context.Context, id digest.Digest) (al
 				return err
 			}
 			a.outcome = outcomeFor(a.record)
-			if a.comparison, err = s.compareSubmitted(ctx, a.record, id, sub, i); err != nil {
+			continued, err := s.c.Continuity.Submitted(ctx, id, sub, i, false)
+			if err != nil {
 				return err
 			}
+			a.comparison = compare(continued)
 			all = append(all, a)
 		}
 		return nil
@@ -119,9 +120,11 @@ func (s *Service) amendedByRecords(ctx context.Context, records []*registrypb.Re
 		} else if hidden, _ := s.c.Keys.OpenRecord(rec); hidden.Fields[sealedDeferred] != "" {
 			a.outcome = outcomeReturn
 		}
-		if a.comparison, err = s.compareRegistered(ctx, a.record, rec); err != nil {
+		continued, err := s.c.Continuity.Registered(ctx, rec)
+		if err != nil {
 			return nil, err
 		}
+		a.comparison = compare(continued)
 		all = append(all, a)
 	}
 	return all, nil
@@ -133,11 +136,20 @@ func pageOf(all []amended, caller visibility.Caller, req *nodepb.CompareAmendmen
 	place, sizeBytes := uint32(0), 0
 
 	for _, a := range all {
+		var toCheck, others []difference
+		for _, d := range slices.Concat(a.leftOut, a.changed, a.added) {
+			if d.needsCheck() {
+				toCheck = append(toCheck, d)
+			} else {
+				others = append(others, d)
+			}
+		}
+
 		reply.Records = append(reply.Records, &nodepb.AmendedRecord{
 			Number: a.record.GetNumber(), Added: uint32(len(a.added)), Changed: uint32(len(a.changed)), Unchanged: uint32(a.unchanged),
-			LeftOut: uint32(len(a.leftOut)), Uncompared: a.uncompared, Outcome: a.outcome,
+			LeftOut: uint32(len(a.leftOut)), Uncompared: a.uncompared, Outcome: a.outcome, ToCheck: uint32(len(toCheck)),
 		})
-		for _, d := range slices.Concat(a.leftOut, a.changed, a.added) {
+		for _, d := range slices.Concat(toCheck, others) {
 			switch {
 			case place < req.GetOffset():
 			case len(reply.Differences) == limit || sizeBytes > call.MaxPageBytes:
@@ -154,10 +166,13 @@ func pageOf(all []amended, caller visibility.Caller, req *nodepb.CompareAmendmen
 
 func (a amended) view(d difference, caller visibility.Caller) *nodepb.ItemDifference {
 	v := &nodepb.ItemDifference{Kind: d.kind}
-	if d.before != nil {
-		v.Item = item.ID{Record: a.record.GetNumber(), Ordinal: d.ordinal}.String()
-		v.Closed = !caller.Decide(visibility.Of(a.record, d.ordinal, d.before)).Allows(visibility.Description)
+	if d.earlier != nil && (d.before != nil || d.needsCheck()) {
+		v.Item = d.earlier.ID().String()
 	}
+	if d.before != nil {
+		v.Closed = !caller.Decide(visibility.Of(d.earlier.Record, d.earlier.Ordinal, d.before)).Allows(visibility.Description)
+	}
+	v.Guessed, v.Destroyed, v.KeptScans, v.FilesConflict = d.guessed, d.destroyed, uint32(d.scans), d.filesConflict
 	if d.after != nil {
 		v.Closed = v.Closed || !caller.Decide(a.by.With(0, d.after)).Allows(visibility.Description)
 	}
@@ -169,7 +184,10 @@ func (a amended) view(d difference, caller visibility.Caller) *nodepb.ItemDiffer
 	v.Code, v.Title = named.Code, named.Title
 	v.Fields, v.Files = fields[:min(len(fields), maxDetails)], files[:min(len(files), maxDetails)]
 	v.More = uint32(len(fields) - len(v.Fields) + len(files) - len(v.Files))
-	for _, f := range v.Fields {
+	for _, c := range d.kept[:min(len(d.kept), maxDetails)] {
+		v.Kept = append(v.Kept, &nodepb.FieldDifference{Name: c.Name, Before: c.To, After: c.From})
+	}
+	for _, f := range slices.Concat(v.Fields, v.Kept) {
 		f.Before, f.After = call.Clip(f.Before, maxValueBytes), call.Clip(f.After, maxValueBytes)
 	}
 	return v

@@ -94,7 +94,7 @@ func (s *Service) storedTags(ctx context.Context, rec *registrypb.Record) ([]Tag
 		return nil, err
 	}
 	codes, err := bag.Codes(ctx, fournature.ArchivalCodes)
-	if err == nil && rec.GetCorrections() != 0 { // a catalogue may have the corrected codes by now
+	if err == nil && (rec.GetCorrections() != 0 || rec.GetLinked()) { // a catalogue may have the corrected codes by now
 		err = s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {
 			it := now.Item
 			if it.Correction != nil && it.Code != "" {

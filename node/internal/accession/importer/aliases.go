@@ -41,17 +41,18 @@ func (x *index) addAliases(ctx context.Context) error {
 	}
 
 	for _, rec := range records {
-		corrections, err := x.c.Ledger.State().CorrectionsOf(rec.GetSeq())
-		if err != nil {
-			return err
-		}
-		if revisions := len(corrections) + len(rec.GetScans()); revisions != read[rec.GetSeq()] {
+		if revisions := x.revisionsOf(rec); revisions != read[rec.GetSeq()] {
 			if err := x.putAliases(ctx, rec.GetSeq(), revisions); err != nil {
 				return errBehind(rec, err)
 			}
 		}
 	}
 	return x.use(x.loadAliases)
+}
+
+// revisionsOf returns a number that changes with the corrections and scans of a record's items, and is 0 without any.
+func (x *index) revisionsOf(rec *registrypb.Record) int {
+	return int(rec.GetCorrections()+x.c.Ledger.State().Lineage().Inherited(rec)) + len(rec.GetScans())
 }
 
 func (x *index) putAliases(ctx context.Context, seq uint64, revisions int) error {

@@ -8,16 +8,12 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry"
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -161,9 +157,15 @@ func (s *Service) cancelWithScans(ctx context.Context, number, reason string) er
 	if err != nil {
 		return err
 	}
-	scans, errScans := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	lineage := s.c.Ledger.State().Lineage()
+	var scans []*registrypb.Record
+	for _, x := range lineage.Scans(rec) {
+		if x.Own {
+			scans = append(scans, x.Record)
+		}
+	}
 	conversions, err := s.c.Records.ConversionRecords(ctx, rec)
-	if err := errors.Join(errScans, err); err != nil {
+	if err := errors.Join(lineage.Err(), err); err != nil {
 		return err
 	}
 	conversions = slices.DeleteFunc(conversions, func(x *registrypb.Record) bool {
@@ -233,92 +235,4 @@ func (r *run) replaced(items []*importplan.Item) (string, error) {
 		return "", nil
 	}
 	return "（原登记号 " + newest.GetNumber() + "）", nil
-}
-
-// keepHolds puts the holds of cancelled records on the records that have their items now, where the registration has not.
-// It may be repeated.
-func (s *Service) keepHolds(ctx context.Context) error {
-	if err := s.index.catchUp(ctx); err != nil {
-		return err
-	}
-	var held []*registrypb.Record
-	err := s.index.use(func() (err error) {
-		held, err = s.index.records("true")
-		return err
-	})
-	held = slices.DeleteFunc(held, func(rec *registrypb.Record) bool { return rec.GetEnded() == nil || !registry.Held(rec) })
-	if err != nil || len(held) == 0 {
-		return err
-	}
-
-	if err := s.index.addFingerprints(ctx); err != nil {
-		return err
-	}
-	for _, old := range held {
-		successors, err := s.successorsOf(ctx, old)
-		if err != nil {
-			return err
-		}
-		for _, seq := range successors {
-			if err := s.copyHolds(ctx, old, seq); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// successorsOf returns the positions of the later records that have an item with the key, the row or a file of one in a record.
-func (s *Service) successorsOf(ctx context.Context, old *registrypb.Record) (seqs []uint64, _ error) {
-	for _, tag := range exclusion.SealedTags(s.index.hiddenOf(old)) {
-		e, err := s.index.findTag(tag)
-		if err != nil {
-			return nil, err
-		}
-		seqs = append(seqs, e.seq)
-	}
-
-	var traits []importplan.Trait
-	err := s.c.Lists.EachRegistered(ctx, old, func(_ item.ID, it *item.Item) error {
-		_, specific := importplan.TraitsOf(it)
-		traits = append(traits, specific...)
-		return nil
-	})
-	if err != nil { // it is lost or blocked, so the keys have to do
-		traits = nil
-	}
-	for _, trait := range traits {
-		alike, err := s.index.alike(trait)
-		if err != nil {
-			return nil, err
-		}
-		for _, a := range alike {
-			seqs = append(seqs, a.seq)
-		}
-	}
-
-	seqs = slices.DeleteFunc(seqs, func(seq uint64) bool { return seq <= old.GetSeq() })
-	return slices.Compact(slices.Sorted(slices.Values(seqs))), ctx.Err()
-}
-
-// copyHolds keeps the officer and the reason of each. Its ID follows from them, so one that was lifted on the new record does not return.
-func (s *Service) copyHolds(ctx context.Context, old *registrypb.Record, seq uint64) error {
-	rec, err := s.c.Ledger.State().RecordBySeq(seq)
-	if err != nil || rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
-		return err
-	}
-
-	for _, h := range old.GetHolds() {
-		id := registry.CarriedHoldID(h, seq)
-		copied := slices.ContainsFunc(rec.GetHolds(), func(has *registrypb.HoldRecord) bool { return slices.Equal(has.GetId(), id) })
-		if copied || h.GetLiftedAtMillis() != 0 {
-			continue
-		}
-
-		hold := &registrypb.HoldRecord{Id: id, Centre: s.c.Node.Centre, Seq: seq, Sealed: h.GetSealed()}
-		if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_HoldRecord{HoldRecord: hold}}); err != nil {
-			return fmt.Errorf("hold record %s as %s is held: %w", rec.GetNumber(), old.GetNumber(), err)
-		}
-	}
-	return nil
 }

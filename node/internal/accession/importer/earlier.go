@@ -10,12 +10,6 @@ import (
 	"dengbei/registry/item"
 )
 
-// CarryOver gives items that are imported again what staff had done to them.
-type CarryOver interface {
-	// FinishAll registers the corrections and scans that records await, as far as that needs no person.
-	FinishAll(context.Context) error
-}
-
 // SourceOf returns what the batches of all imports of one folder and its catalogues have in common; "" for any other batch.
 func SourceOf(batch string) string {
 	id, _ := recordinfo.ImportOf(batch)

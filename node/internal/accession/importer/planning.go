@@ -57,9 +57,6 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 	if err := s.index.addFingerprints(ctx); err != nil {
 		return err
 	}
-	if err := s.keepHolds(ctx); err != nil {
-		return err
-	}
 	t.note(func(p *progress) { p.waits = false })
 	began := time.Now()
 	result, err := s.build(ctx, t)

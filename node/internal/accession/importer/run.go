@@ -53,11 +53,8 @@ func (s *Service) runApproved(ctx context.Context) error {
 		if err := r.submitAll(ctx); err != nil {
 			return err
 		}
-		if err := s.c.CarryOver.FinishAll(ctx); err != nil { // its own job tries again, and it may be about another import
-			s.c.Log.Debug("corrections and scans are carried over later", "import", t.id, "err", err)
-		}
-		if err := s.keepHolds(ctx); err != nil || waiting(r.plan.Summary()) > 0 {
-			return err
+		if waiting(r.plan.Summary()) > 0 {
+			return nil
 		}
 
 		totals := totalsOf(r.plan.Summary())

@@ -68,7 +68,6 @@ type Config struct {
 	Viewer       Viewer
 	Scans        *rescan.Service
 	Correct      Corrector
-	CarryOver    CarryOver
 
 	Restricted func() bool           // after a rollback
 	FreeBytes  func() (int64, error) // for new submissions

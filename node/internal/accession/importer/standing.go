@@ -84,7 +84,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 			st.Known = importplan.Known{
 				Standing: importplan.Imported, Key: own, Record: rec.GetNumber(), Ordinal: e.ordinal, Unverified: isOldRecord(rec),
 				At: time.UnixMilli(max(rec.GetReceivedAtMillis(), e.comparedAtMillis)), Times: importplan.Times(e.times),
-				Revised: rec.GetCorrections() != 0 || len(rec.GetScans()) > 0,
+				Revised: v.index.revisionsOf(rec) != 0,
 			}
 			st.Answered = len(v.answers[key.String()].Fingerprint) > 0
 			st.Unasked = st.Unverified && !st.Answered
@@ -122,7 +122,7 @@ func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer, carr
 	case a.takesAgain(rec), carried && v.mayReturn(rec, ordinal):
 		return importplan.Known{}, nil
 	case v.mayReturn(rec, ordinal):
-		appraised := rec.GetKeepUntilMillis() != 0 || registry.ItemsKeptUntil(rec, uint32(ordinal)) != 0
+		appraised := v.c.Ledger.State().Lineage().KeptUntil(registry.Version{Record: rec, Ordinal: ordinal}) != 0
 		if restricted, err := v.c.Lists.RestrictedByCorrection(rec, ordinal); err != nil || !restricted && !appraised {
 			return importplan.Known{}, err
 		}

@@ -66,6 +66,9 @@ func (d *Pipeline) accept(id digest.Digest, sub *intake.Submission, officer stri
 	if err := d.checkKeptOut(ctx, a); err != nil {
 		return err
 	}
+	if err := d.checkReturning(ctx, a); err != nil {
+		return err
+	}
 
 	return d.files.Assign(func(codes *filelist.Assignment) error {
 		for record := range sub.Records {

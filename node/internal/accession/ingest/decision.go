@@ -26,6 +26,7 @@ type Terms struct {
 	Name                   string // of the officer
 	Acknowledgement        string // of open checks
 	RequireAcknowledgement bool
+	SameItems              bool // see [intake.Decision]
 }
 
 const maxAcknowledgement = 100 // characters
@@ -107,7 +108,7 @@ func (d *Pipeline) noteDecision(t Terms, id digest.Digest, before intake.State, 
 	}
 	decision := intake.Decision{By: officer.String(), Name: t.Name}
 	if event == life.Accept {
-		decision.OpenChecks = d.openChecks(id)
+		decision.OpenChecks, decision.SameItems = d.openChecks(id), t.SameItems
 	}
 	if len(decision.OpenChecks) > 0 {
 		if decision.Acknowledgement = strings.TrimSpace(t.Acknowledgement); decision.Acknowledgement == "" && t.RequireAcknowledgement {

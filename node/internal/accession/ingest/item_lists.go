@@ -10,8 +10,8 @@ import (
 )
 
 // itemLists makes the item lists of the records of a submission that go into a snapshot. One that cannot be made holds up nothing: it is
-// made later, from the repository. That would lack the labels of returning items, so their submission waits.
-func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Accepted, bags []storage.Bag) ([]storage.File, error) {
+// made later, from the repository.
+func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Accepted, bags []storage.Bag) []storage.File {
 	stored := map[string]bool{}
 	for _, b := range bags {
 		stored[b.Path] = true
@@ -23,19 +23,11 @@ func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Acce
 		}
 		open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, i, path) }
 		f, err := spool.Add(ctx, snapshotpath.ItemList(a.ID.Bytes(), i), d.originOf(a.Sub), &a.Sub.Records[i], open)
-		if labels := a.labels[i]; len(labels) > 0 {
-			if err == nil {
-				f, err = spool.Relabel(f, labels)
-			}
-			if err != nil {
-				return nil, err
-			}
-		}
 		if err != nil {
 			d.log.Warn("the items of a record are listed later", "submission", a.ID.Hex(), "err", err)
 			continue
 		}
 		files = append(files, f)
 	}
-	return files, nil
+	return files
 }

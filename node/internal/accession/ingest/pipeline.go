@@ -19,6 +19,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/amendment"
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/holdings/filelist"
@@ -70,7 +71,7 @@ type Pipeline struct {
 	files      *filelist.Lists
 	exclusions *exclusion.Service
 	amendments *amendment.Service
-	recognise  Recogniser
+	continuity *continuity.Service
 	restricted func() bool
 	waits      func() error
 
@@ -137,7 +138,7 @@ type PipelineConfig struct {
 	Files        *filelist.Lists
 	Exclusions   *exclusion.Service
 	Amendments   *amendment.Service
-	Recognise    Recogniser // may be nil
+	Continuity   *continuity.Service // may be nil
 	Quarantine   *intake.Quarantine
 	Restricted   func() bool  // reports that the auto-approval policy must not decide; nil: never
 	Waits        func() error // says why nothing may be inspected for now; nil: never
@@ -152,7 +153,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: series.NewQuarantine(c.Quarantine, c.Repositories), restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
-		exclusions: c.Exclusions, amendments: c.Amendments, recognise: c.Recognise, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
+		exclusions: c.Exclusions, amendments: c.Amendments, continuity: c.Continuity, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
 		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
 	}
 	if c.Node.Viewer.Tesseract != "" {
@@ -603,6 +604,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	if p.KeptOut, err = d.keptOut(ctx, id, sub); err != nil {
 		return nil, err
 	}
+	p.Continued = d.continuedItems(ctx, id, sub)
 	p.Registered = d.files.Registered(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
 	options.CaseYears, options.NameUnread = d.cfg.CaseDeadlineYears, true

@@ -109,7 +109,6 @@ type Accepted struct {
 
 	// Made by prepare:
 	keys    *keyring.SigningKeys                           // that sign its decisions
-	labels  map[int]map[int]itemlist.Label                 // that its items had before, by record and ordinal
 	Bodies  []digest.Digest                                // documents that belong to it
 	Command func(*registrypb.Manifest) *registrypb.Command // registers it under a backup; nil if there is nothing to register
 }
@@ -218,13 +217,8 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 		if err != nil || a.Command == nil {
 			continue
 		}
-		lists, err := d.itemLists(ctx, spool, &a, bags)
-		if err != nil {
-			d.Fault(ctx, a.ID, err)
-			continue
-		}
 		b.Bags = append(b.Bags, bags...)
-		b.Files = append(b.Files, lists...)
+		b.Files = append(b.Files, d.itemLists(ctx, spool, &a, bags)...)
 		b.Bodies = append(b.Bodies, a.Bodies...)
 		b.Anew = b.Anew || a.anew
 		ready = append(ready, a)

@@ -20,6 +20,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -111,16 +112,17 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		return nil, err
 	}
 	for i := range a.Sub.Records {
-		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients, damaged, caveats[i])
+		continued, err := d.continuationOf(ctx, a, i, command)
+		if err != nil {
+			return nil, err
+		}
+		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients, damaged, caveats[i], continued)
 		if err != nil {
 			return nil, message.New("about.record", "record", fmt.Sprint(i)).Wrap(err)
 		}
 		n.Report, n.ReportBytes, n.SealedReport = a.State.Report.Bytes(), uint64(len(sealed)), document.Bytes()
 		command.Records = append(command.Records, n)
 		bags = append(bags, d.bag(ctx, a, i, bag))
-	}
-	if command.Predecessors, err = d.predecessorsOf(ctx, a); err != nil {
-		return nil, err
 	}
 	a.Command = func(m *registrypb.Manifest) *registrypb.Command {
 		command.Manifest = m
@@ -147,7 +149,7 @@ func (d *Pipeline) writeBag(a *Accepted, ordinal int, receivedAt time.Time, repo
 }
 
 func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient,
-	damaged damagedFiles, caveats []certificate.Caveat) (*registrypb.NewRecord, intake.BagDigests, error) {
+	damaged damagedFiles, caveats []certificate.Caveat, continued *continuity.Continuation) (*registrypb.NewRecord, intake.BagDigests, error) {
 	rec := &a.Sub.Records[ordinal]
 	openSeed, hiddenSeed := make([]byte, tlog.SeedSize), make([]byte, tlog.SeedSize)
 	rand.Read(openSeed)
@@ -229,7 +231,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	}
 	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: snapshotpath.Bag(a.ID, ordinal)[1:], ReportYear: uint32(rec.Report)}
 	if rec.Amends != "" {
-		if n.Amendment, err = d.amendments.Sign(ctx, a.keys, a.ID, a.Sub, ordinal); err != nil {
+		if n.Amendment, err = d.amendments.Sign(a.keys, a.ID, a.Sub, ordinal, continued); err != nil {
 			return nil, bag, err
 		}
 	}

@@ -603,7 +603,7 @@ func (s SubmissionsServer) Decide(ctx context.Context, req *nodepb.DecideRequest
 	if _, err := s.shown(ctx, id); err != nil {
 		return nil, err
 	}
-	terms := Terms{s.info.OfficerName(ctx), req.GetAcknowledgement(), req.GetRequireAcknowledgement()}
+	terms := Terms{s.info.OfficerName(ctx), req.GetAcknowledgement(), req.GetRequireAcknowledgement(), req.GetSameItems()}
 	if err := s.pipeline.DecideOn(terms, id, req.GetVerdict(), caller, req.GetReasons()); err != nil {
 		return nil, err
 	}

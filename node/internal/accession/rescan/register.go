@@ -34,7 +34,7 @@ func (s *Service) Register(ctx context.Context, b Batch, second identity.Subject
 	outcome := Refused
 	id, err := s.Submit(ctx, b)
 	if err == nil {
-		outcome, err = s.settle(ctx, id, b, second)
+		outcome, err = s.settle(ctx, id, second)
 	} else if errors.Is(err, recordinfo.ErrOvertaken) {
 		outcome = Overtaken
 	}
@@ -63,7 +63,7 @@ func (s *Service) Register(ctx context.Context, b Batch, second identity.Subject
 }
 
 // settle follows a submission until it is registered and listed, or needs a person.
-func (s *Service) settle(ctx context.Context, id digest.Digest, b Batch, second identity.Subject) (Outcome, error) {
+func (s *Service) settle(ctx context.Context, id digest.Digest, second identity.Subject) (Outcome, error) {
 	for {
 		changed := s.c.Pipeline.Changed()
 		state, err := s.c.Quarantine.Load(id)
@@ -82,7 +82,7 @@ func (s *Service) settle(ctx context.Context, id digest.Digest, b Batch, second 
 			if clean, err := s.isClean(state); !clean {
 				return AtDesk, err
 			}
-			if err := s.accept(id, b, second); err != nil {
+			if err := s.c.Pipeline.Decide(id, "accept", second, nil); err != nil {
 				return 0, err
 			}
 		}
@@ -97,13 +97,6 @@ func (s *Service) settle(ctx context.Context, id digest.Digest, b Batch, second 
 			}
 		}
 	}
-}
-
-func (s *Service) accept(id digest.Digest, b Batch, second identity.Subject) error {
-	if b.CopyOf != "" {
-		return s.c.Pipeline.AcceptCopy(id, b.CopyOf)
-	}
-	return s.c.Pipeline.Decide(id, "accept", second, nil)
 }
 
 // isClean reports whether an inspection has left nothing that would set an imported item aside.

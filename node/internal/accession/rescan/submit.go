@@ -35,7 +35,6 @@ type Batch struct {
 	Scans  []Scan // by ascending ordinal
 	Reason string
 	By     identity.Subject
-	CopyOf string // number of the record of scans that it is carried over from; it then needs no second officer
 	// FromSource says that it takes over changes in an import's source. It is not registered if an item gets another scan first.
 	FromSource bool
 	// Open is called at most once for each file, in the byte order of the paths.
@@ -98,9 +97,6 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 		}
 	}
 
-	if b.CopyOf != "" && s.wasDeclined(sub) {
-		return id, refuse(message.New("scan.not_carried", "record", b.CopyOf))
-	}
 	id, err = s.c.Ingest.SubmitDerived(ctx, sub, func(path string) (io.ReadCloser, error) {
 		if path == cataloguePath {
 			return io.NopCloser(bytes.NewReader(catalogue)), nil
@@ -132,7 +128,7 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 		return nil, err
 	}
 
-	if rec.GetAwaitsWork() && b.CopyOf == "" { // an earlier scan would follow it, and might replace it
+	if rec.GetAwaitsWork() { // nobody sees its earlier scans before it is linked
 		return nil, refuse(message.New("scan.awaits_earlier", "record", b.Record))
 	}
 	found, err := s.c.Lists.FindCurrent(ctx, rec, ordinals...)
@@ -151,8 +147,6 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 			return nil, e.Unread
 		case !e.InForce():
 			return nil, refuse(message.New("scan.not_held", "item", id))
-		case inQuestion.Has(n) && b.CopyOf != "": // it is tried again
-			return nil, message.New("scan.in_question", "item", id).Wrap(rpc.ErrState)
 		case inQuestion.Has(n):
 			return nil, refuse(message.New("scan.in_question", "item", id))
 		case e.Item.TradeSecret && ofClosedUnit: // the archive's own unit could read the scan
@@ -196,25 +190,22 @@ func (s *Service) pastOf(ctx context.Context, rec *registrypb.Record) (earlier m
 	if err != nil {
 		return nil, nil, err
 	}
-	records, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
-	if err != nil {
-		return nil, nil, err
-	}
 
+	lineage := s.c.Ledger.State().Lineage()
 	earlier = map[int]int{}
-	for _, scans := range records {
-		withheld, err := s.c.Search.Withheld(ctx, scans)
+	for _, scans := range lineage.Scans(rec) {
+		withheld, err := s.c.Search.Withheld(ctx, scans.Record)
 		if err != nil {
 			return nil, nil, err
 		}
-		for i, ordinal := range scans.GetScanOf().GetOrdinals() {
-			earlier[int(ordinal)]++
-			if withheld.Has(i+1) || registry.Blocked(scans) && scans.GetPurgedAtMillis() == 0 {
-				inQuestion[int(ordinal)] = true
+		for i, ordinal := range scans.Items {
+			isBlocked := registry.Blocked(scans.Record) && scans.Record.GetPurgedAtMillis() == 0
+			if earlier[ordinal]++; ordinal != 0 && (withheld.Has(i+1) || isBlocked) {
+				inQuestion[ordinal] = true
 			}
 		}
 	}
-	return earlier, inQuestion, nil
+	return earlier, inQuestion, lineage.Err()
 }
 
 // changesNothing reports a scan with the files that its item consists of, or ends with, as when a command is repeated.

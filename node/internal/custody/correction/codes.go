@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/filelist"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry/item"
@@ -21,17 +22,17 @@ type newCodes struct {
 func codesOf(a *filelist.Assignment, changes []Change) *newCodes {
 	c := &newCodes{a, map[item.ID]bool{}, map[string][]item.ID{}}
 	for _, change := range changes {
-		if code := typed.CodeKey(valueOf(change.Metadata, "档号")); code != "" {
+		if code := typed.CodeKey(itemlist.JoinedValue(change.Metadata, "档号")); code != "" {
 			c.changed[change.ID], c.byCode[code] = true, append(c.byCode[code], change.ID)
 		}
 	}
 	return c
 }
 
-// compare sets r.codeOf. An item keeps the code that it has, or had in an earlier registration.
+// compare sets r.codeOf. An item keeps the code that it has.
 func (c *newCodes) compare(ctx context.Context, r *revised) error {
 	code := typed.CodeKey(r.now.Code)
-	if code == "" || code == typed.CodeKey(r.old.Code) || len(r.carried) > 0 {
+	if code == "" || code == typed.CodeKey(r.old.Code) {
 		return nil
 	}
 	if i := slices.IndexFunc(c.byCode[code], func(id item.ID) bool { return id != r.id }); i >= 0 {

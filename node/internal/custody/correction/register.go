@@ -120,7 +120,7 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 			b.TakeOver.Overtaken(id)
 		} else if isChanged {
 			found++
-			r, err := s.revise(rec, label, id, it, metadata, b.carried[id]...)
+			r, err := s.revise(rec, label, id, it, metadata)
 			if err == nil {
 				if err := b.codes.compare(ctx, r); err != nil {
 					return err
@@ -137,7 +137,7 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 				return err
 			}
 		}
-		if it.Correction == nil {
+		if !itemlist.HasOwnCorrection(it) {
 			return nil
 		}
 		return itemlist.WriteCorrected(&d.content, it)
@@ -154,9 +154,7 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 		return r.old, nil
 	}
 	takesTwo := len(r.effects(revision.Reason)) > 0
-	if len(r.carried) > 0 {
-		revision = carriedRevision(revision, r.carried)
-	} else if takesTwo && len(slices.Compact(slices.Clone(revision.Officers))) < 2 {
+	if takesTwo && len(slices.Compact(slices.Clone(revision.Officers))) < 2 {
 		return nil, message.New("correction.two_officers", "item", r.id.String()).Wrap(rpc.ErrDenied)
 	}
 
@@ -164,8 +162,7 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 	ordinal, known := uint32(r.id.Ordinal), itemlist.LastKnown(r.old)
 	extended := itemlist.MayEndEarlier(known, r.now)
 	d.entry.Items = append(d.entry.Items, ordinal)
-	// The item list has a carried label already, but not once it is made again.
-	if endsOpening(r.now, known) || slices.ContainsFunc(r.carried, func(c Carried) bool { return c.Label.Restricted }) {
+	if endsOpening(r.now, known) {
 		d.entry.Closed = append(d.entry.Closed, ordinal)
 	}
 	if extended {

@@ -3,13 +3,13 @@ package correction
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
+	"dengbei/registry"
 	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -22,8 +22,7 @@ type revised struct {
 	id       item.ID
 	old, now *item.Item
 	changes  []item.Change
-	carried  []Carried // that it comes from; none for a new one
-	codeOf   string    // what else has its new archival code
+	codeOf   string // what else has its new archival code
 }
 
 func (s *Service) labelOf(rec *registrypb.Record) (string, error) {
@@ -32,12 +31,12 @@ func (s *Service) labelOf(rec *registrypb.Record) (string, error) {
 }
 
 // revise gives an item other metadata, unless nobody may. label is that of its record, which stays the least for it.
-func (s *Service) revise(rec *registrypb.Record, label string, id item.ID, it *item.Item, metadata []item.Element, carried ...Carried) (*revised, error) {
-	if it.Accompanying || len(carried) == 0 && !s.c.Retrieval.Correctable(rec, id.Ordinal) {
+func (s *Service) revise(rec *registrypb.Record, label string, id item.ID, it *item.Item, metadata []item.Element) (*revised, error) {
+	if it.Accompanying || !s.c.Retrieval.Correctable(rec, id.Ordinal) && !followsUnit(rec, id, it, metadata) {
 		return nil, message.New("correction.not_held", "item", id.String()).Wrap(rpc.ErrState)
 	}
 
-	r := &revised{record: rec, id: id, old: it, now: itemlist.Redescribe(rec, it, metadata), changes: differences(it, metadata), carried: carried}
+	r := &revised{record: rec, id: id, old: it, now: itemlist.Redescribe(rec, it, metadata), changes: itemlist.Differences(it, metadata)}
 	r.now.TradeSecret = r.now.TradeSecret || label == intake.TradeSecret
 	r.now.Restricted = r.now.Restricted || r.now.TradeSecret || label != intake.SecrecyPublic
 
@@ -46,14 +45,24 @@ func (s *Service) revise(rec *registrypb.Record, label string, id item.ID, it *i
 		return nil, message.New("correction.classified", "item", id.String()).Wrap(rpc.ErrInvalid)
 	case r.now.Title == "":
 		return nil, message.New("correction.no_title", "item", id.String()).Wrap(rpc.ErrInvalid)
-	case valueOf(metadata, item.SharedPagesElement) != valueOf(it.Metadata, item.SharedPagesElement): // it would show pages of other items
+	case itemlist.JoinedValue(metadata, item.SharedPagesElement) != itemlist.JoinedValue(it.Metadata, item.SharedPagesElement): // it would show pages of other items
 		return nil, fixedElement(id, item.SharedPagesElement)
-	case valueOf(metadata, itemlist.LeavesElement) != valueOf(it.Metadata, itemlist.LeavesElement):
+	case itemlist.JoinedValue(metadata, itemlist.LeavesElement) != itemlist.JoinedValue(it.Metadata, itemlist.LeavesElement):
 		return nil, fixedElement(id, itemlist.LeavesElement)
-	case valueOf(metadata, itemlist.ReplacedPagesElement) != valueOf(it.Metadata, itemlist.ReplacedPagesElement):
+	case itemlist.JoinedValue(metadata, itemlist.ReplacedPagesElement) != itemlist.JoinedValue(it.Metadata, itemlist.ReplacedPagesElement):
 		return nil, fixedElement(id, itemlist.ReplacedPagesElement)
 	}
 	return r, nil
+}
+
+// followsUnit reports a change that only lets an item be what its unit has stated, where it has kept something from an earlier version.
+// So a looser label or a shorter term can be reviewed before the archive has custody.
+func followsUnit(rec *registrypb.Record, id item.ID, it *item.Item, metadata []item.Element) bool {
+	changes, stated := itemlist.Differences(it, metadata), itemlist.Overruled(it)
+	isStated := func(c item.Change) bool {
+		return slices.ContainsFunc(stated, func(kept item.Change) bool { return kept.Name == c.Name && itemlist.SameValue(c.Name, kept.From, c.To) })
+	}
+	return registry.ItemInForce(rec, id.Ordinal) && len(changes) > 0 && !slices.ContainsFunc(changes, func(c item.Change) bool { return !isStated(c) })
 }
 
 func isClassified(metadata []item.Element) bool {
@@ -106,50 +115,10 @@ func (r *revised) effects(reason string) (all []string) {
 }
 
 func hasStricterLabel(a, b *item.Item) bool {
-	return a.TradeSecret && !b.TradeSecret || a.Restricted && !b.Restricted
+	return itemlist.LabelOf(a).StricterThan(itemlist.LabelOf(b))
 }
 
 // endsOpening reports a restriction that the opening review has not seen.
 func endsOpening(now, before *item.Item) bool {
 	return hasStricterLabel(now, before) || itemlist.BecomesControlled(before, now)
-}
-
-// valueOf joins the values of an element, which may come several times.
-func valueOf(metadata []item.Element, name string) string {
-	var values []string
-	for _, e := range metadata {
-		if e.Name == name {
-			values = append(values, e.Value)
-		}
-	}
-	return strings.Join(values, "；")
-}
-
-// differences returns the elements whose values change.
-func differences(it *item.Item, metadata []item.Element) (changes []item.Change) {
-	seen := map[string]bool{}
-	for _, e := range slices.Concat(it.Metadata, metadata) {
-		if seen[e.Name] {
-			continue
-		}
-		seen[e.Name] = true
-
-		if from, to := valueOf(it.Metadata, e.Name), valueOf(metadata, e.Name); from != to {
-			changes = append(changes, item.Change{Name: e.Name, From: cmp.Or(from, itemlist.LastKnown(it).Field(e.Name)), To: to})
-		}
-	}
-	return changes
-}
-
-// withElement sets an element, or removes one without a value. It keeps its place.
-func withElement(metadata []item.Element, e item.Element) []item.Element {
-	named := func(other item.Element) bool { return other.Name == e.Name }
-	at := slices.IndexFunc(metadata, named)
-	if at < 0 {
-		at = len(metadata)
-	}
-	if metadata = slices.DeleteFunc(metadata, named); e.Value != "" {
-		metadata = slices.Insert(metadata, at, e)
-	}
-	return metadata
 }

@@ -145,7 +145,7 @@ func edit(id item.ID, metadata []item.Element, changes []*nodepb.ElementChange) 
 			return nil, message.New("correction.request").Wrap(rpc.ErrInvalid)
 		}
 		seen[e.Name] = true
-		edited = withElement(edited, e)
+		edited = itemlist.WithElement(edited, e.Name, e.Value)
 	}
 	return edited, nil
 }
@@ -157,7 +157,7 @@ func readChange(id item.ID, metadata []item.Element, c *nodepb.ElementChange) (i
 		return item.Element{}, message.New("correction.request").Wrap(rpc.ErrInvalid)
 	}
 
-	if valueOf(metadata, name) == "" {
+	if itemlist.JoinedValue(metadata, name) == "" {
 		if name = delivery.ReadElement(name, "").Name; name == "" {
 			return item.Element{}, message.New("correction.unknown_element", "item", id.String(), "name", call.Clip(c.GetName(), 60)).Wrap(rpc.ErrInvalid)
 		}

@@ -53,10 +53,9 @@ type Batch struct {
 	// TakeOver is set if the changes are those of an import's source.
 	TakeOver *TakeOver
 
-	carried map[item.ID][]Carried // see [Service.Carry]
-	codeOf  string                // as in the approved request
-	codes   *newCodes
-	uses    *nodepb.UsesOfClosed // gets the requests for the items that are closed; may be nil
+	codeOf string // as in the approved request
+	codes  *newCodes
+	uses   *nodepb.UsesOfClosed // gets the requests for the items that are closed; may be nil
 }
 
 // TakeOver keeps changes that were prepared from earlier descriptions from undoing the corrections since.

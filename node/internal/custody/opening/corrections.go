@@ -17,12 +17,18 @@ import (
 // published fields are as they were reviewed.
 
 // reviewed is a record with the positions of its newest corrections, and of the newest notice that has ended one of its scans.
-type reviewed struct{ record, corrections, scansEnded uint64 }
+type reviewed struct{ record, corrections, scansEnded, versions uint64 }
 
 // reviewedDescription returns an item as it was described when it was decided on, or nil if that description is lost.
 func (d *decision) reviewedDescription(it *item.Item) *item.Item {
 	seen := it.Revisions()
-	if next := slices.IndexFunc(seen, func(r item.Revision) bool { return r.Replaces >= d.Corrections }); next >= 0 {
+	isUnseen := func(r item.Revision) bool {
+		if r.Inherited {
+			return d.Versions == 0
+		}
+		return r.Replaces >= d.Corrections
+	}
+	if next := slices.IndexFunc(seen, isUnseen); next >= 0 {
 		before := *seen[next].Before
 		if it.IsNotDigitised() {
 			before.Metadata = []item.Element{{Name: item.DigitisationElement, Value: item.NotDigitised}}
@@ -114,8 +120,13 @@ func (s *Service) dropClosedConversions(seq uint64, last map[int]*decision) erro
 // quietKey names what is noted about the due dates of a record's transfer. A correction of the record, or the end of a scan, makes it another.
 func (s *Service) quietKey(h held) string {
 	rec, _ := s.c.Ledger.State().RecordBySeq(h.GetSeq()) // reading its items reports the failure
-	if x := rec.GetScanOf(); x != nil {                  // scans have the dates of their items
+	lineage := s.c.Ledger.State().Lineage()
+	if x := rec.GetScanOf(); x != nil { // scans have the dates of their items
 		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq())
+	}
+	if inherited := lineage.Inherited(rec); inherited != 0 {
+		ended, _ := recordinfo.EndedScans(s.c.Ledger.State(), rec)
+		return fmt.Sprintf("%x %d %d %d", h.transfer.GetId(), rec.GetCorrections(), newestOf(ended), inherited)
 	}
 
 	// What releases up to 0.6 have noted of an import does not count, since its unchecked volumes are due again.

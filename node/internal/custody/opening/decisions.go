@@ -27,6 +27,7 @@ type decision struct {
 	Inherited   bool   `json:"inherited,omitempty"`    // they have seen what the items have from their volumes; releases up to 0.5 did not show it
 	PagesWarned bool   `json:"pages_warned,omitempty"` // they were told of unchecked volumes; releases up to 0.6 did not tell
 	ScansEnded  uint64 `json:"scans_ended,omitempty"`  // position of the newest notice that had ended a scan of the record's items
+	Versions    uint64 `json:"versions,omitempty"`     // see [Service.versionsSeen]
 
 	atMillis int64
 }
@@ -36,7 +37,7 @@ func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[in
 	last, err := s.registeredDecisions(rec.GetSeq())
 	if err == nil {
 		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropClosedByVolume(ctx, rec, last),
-			s.dropUnchecked(ctx, rec, last), s.dropScanEndedSince(rec, last))
+			s.dropUnchecked(ctx, rec, last), s.dropScanEndedSince(rec, last), s.followVersions(rec, last))
 	}
 	return last, err
 }
@@ -144,7 +145,7 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 	var ids []item.ID
 	byRecord := map[reviewed][]int{}
 	for _, e := range found {
-		of := reviewed{e.GetSeq(), e.corrections, e.scansEnded}
+		of := reviewed{e.GetSeq(), e.corrections, e.scansEnded, e.versions}
 		ids, byRecord[of] = append(ids, e.id), append(byRecord[of], e.id.Ordinal)
 	}
 
@@ -225,7 +226,7 @@ func (s *Service) eventsOf(ctx context.Context, byRecord map[reviewed][]int, sta
 			note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
 		}
 		d := decision{State: state, Items: ordinals, Reason: strings.TrimSpace(reason), Corrections: of.corrections, Inherited: state == stateOpened}
-		d.PagesWarned, d.ScansEnded = state == stateOpened, of.scansEnded
+		d.PagesWarned, d.ScansEnded, d.Versions = state == stateOpened, of.scansEnded, of.versions
 		command, err := s.events.New(of.record, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
 		if err != nil {
 			return nil, err

@@ -105,6 +105,7 @@ type entry struct {
 	scansEnded uint64 // position of the newest such notice for any item of its record
 
 	corrections uint64     // position of its record's newest ones
+	versions    uint64     // see [Service.versionsSeen]
 	public      *item.Item // of an opened item: the description that was reviewed; nil if that is lost
 }
 
@@ -162,7 +163,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if err != nil {
 		return err
 	}
-	scansEnded := newestOf(ended)
+	scansEnded, versions := newestOf(ended), s.versionsSeen(rec)
 
 	hidden, err := s.c.Keys.OpenRecord(rec)
 	label := cmp.Or(hidden.Fields[keyring.SealedLabel], intake.SecrecyPublic)
@@ -178,7 +179,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 			}
 
 			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
-			e.corrections, e.rendition = rec.GetCorrections(), isRendition(c)
+			e.corrections, e.versions, e.rendition = rec.GetCorrections(), versions, isRendition(c)
 			e.record, e.rescanned = rec, c.Renditions[0].Replaced
 			e.scanEnded, e.scansEnded = ended[id.Ordinal] != nil, scansEnded
 			e.imported = rec.GetImport() != nil || c.Of != nil && c.Of.Record.GetImport() != nil

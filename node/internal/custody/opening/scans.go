@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -21,6 +20,7 @@ func (s *Service) reviewable() (all []held, _ error) {
 	}
 
 	state := s.c.Ledger.State()
+	seen := map[uint64]bool{}
 	for _, h := range holdings {
 		rec, err := state.RecordBySeq(h.GetSeq())
 		if err != nil {
@@ -30,12 +30,14 @@ func (s *Service) reviewable() (all []held, _ error) {
 			continue
 		}
 
-		records, err := recordinfo.ScanRecords(state, rec)
-		if err != nil {
-			return nil, err
+		lineage := state.Lineage()
+		for _, scans := range lineage.Scans(rec) {
+			if !seen[scans.Record.GetSeq()] {
+				seen[scans.Record.GetSeq()], all = true, append(all, heldAlone(scans.Record, h.GetOpening()))
+			}
 		}
-		for _, scans := range records {
-			all = append(all, heldAlone(scans, h.GetOpening()))
+		if err := lineage.Err(); err != nil {
+			return nil, err
 		}
 	}
 	return all, nil
@@ -48,13 +50,18 @@ func (s *Service) closeWithItems(ctx context.Context, rec *registrypb.Record, op
 		return err
 	}
 
-	original, err := s.c.Ledger.State().RecordBySeq(o.Record.GetSeq()) // with its block
-	if err != nil {
-		return err
+	for _, part := range o.Parts() {
+		original, err := s.c.Ledger.State().RecordBySeq(part.Record.GetSeq()) // with its block
+		if err != nil {
+			return err
+		}
+		items, err := s.Opened(ctx, original)
+		maps.DeleteFunc(opened, func(n int, _ bool) bool { return o.For(n).Record == part.Record && !items[part.Ordinal(n)] })
+		if err != nil {
+			return err
+		}
 	}
-	items, err := s.Opened(ctx, original)
-	maps.DeleteFunc(opened, func(n int, _ bool) bool { return !items[o.Ordinal(n)] })
-	return err
+	return nil
 }
 
 // holds reports whether an item was transferred, and is in force.

@@ -22,7 +22,12 @@ func hasShortenedTerm(it *item.Item) bool {
 	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.ShortensTerm })
 }
 
+// hasExtendedTerm is also true if an item may have a longer term from another version.
 func (s *Service) hasExtendedTerm(rec *registrypb.Record) (bool, error) {
+	if lineage := s.ledger.State().Lineage(); lineage.Inherited(rec) != 0 || lineage.Err() != nil {
+		return true, lineage.Err()
+	}
+
 	all, err := s.ledger.State().CorrectionsOf(rec.GetSeq())
 	return slices.ContainsFunc(all, func(list *registrypb.Corrections) bool { return len(list.GetExtended()) > 0 }), err
 }

@@ -23,7 +23,6 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/life"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -212,6 +211,9 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 			return nil, err
 		}
 		a.Records = append(a.Records, x)
+	}
+	if err := s.checkVersions(doomedItems(a)); err != nil {
+		return nil, err
 	}
 	if err := s.addScans(a); err != nil {
 		return nil, err
@@ -467,7 +469,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 		}
 		switch {
 		case v.GetKeepUntilMillis() != 0 || storage.NotDestroyed(rec) != nil:
-		case s.isHeld(rec):
+		case s.isHeldIn(d.GetAppraisal(), rec):
 			held++
 		default:
 			if err := s.mayGo(ctx, rec); err != nil {
@@ -478,6 +480,9 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 	}
 	if len(x.Records)+len(x.Items) == 0 && held > 0 {
 		return nil, fmt.Errorf("%d records of appraisal %.12s: %w", held, req.GetId(), registry.ErrHeld)
+	}
+	if err := s.checkVersions(x.doomed()); err != nil {
+		return nil, err
 	}
 	var waits []string
 	if len(x.Records)+len(x.Items) > 0 {
@@ -715,108 +720,4 @@ func (s *Service) DueDisposals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 		}
 	}
 	return items, nil
-}
-
-// Hold keeps a record from being destroyed.
-func (s DisposalsServer) Hold(ctx context.Context, req *nodepb.HoldRecordRequest) (*nodepb.RecordHolds, error) {
-	rec, by, why, err := s.toHold(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	if registry.StateOf(rec) == life.Destroyed { // without a quorum the registry could not say so
-		return nil, message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrDestroyed)
-	}
-
-	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: why}}
-	hidden.Fields[keyring.HiddenEnteredAt] = fmt.Sprint(s.ledger.Now().UnixMilli())
-	h := &registrypb.HoldRecord{Id: make([]byte, 16), Centre: s.cfg.Centre, Seq: rec.GetSeq()}
-	rand.Read(hidden.Seed)
-	rand.Read(h.Id)
-	if h.Sealed, err = keyring.SealFor(s.ledger.State(), hidden, s.cfg.Centre, rec.GetAuthority()); err != nil {
-		return nil, err
-	}
-	c := &registrypb.Command{Kind: &registrypb.Command_HoldRecord{HoldRecord: h}}
-	if err := s.ledger.Restrict(ctx, registry.Restriction{Subject: rec.GetNumber(), Command: c}); err != nil {
-		return nil, err
-	}
-	return s.showHolds(rec)
-}
-
-// Lift is one officer's half of ending this centre's oldest hold of a record.
-func (s DisposalsServer) Lift(ctx context.Context, req *nodepb.HoldRecordRequest) (*nodepb.RecordHolds, error) {
-	rec, by, why, err := s.toHold(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	h := s.holdToLift(rec)
-	if h == nil {
-		return nil, fmt.Errorf("record %s is not held by centre %s: %w", rec.GetNumber(), s.cfg.Centre, rpc.ErrState)
-	}
-	hidden, err := s.keys.OpenHidden(h.GetSealed())
-	if err != nil {
-		return nil, fmt.Errorf("hold of record %s cannot be read here: %w", rec.GetNumber(), err)
-	}
-	c := &registrypb.LiftHold{Id: h.GetId(), Centre: s.cfg.Centre, Seq: rec.GetSeq()}
-	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
-		return nil, err
-	}
-	if bytes.Equal(c.GetOfficer(), h.GetLifting().GetOfficer()) {
-		return nil, fmt.Errorf("%w: %s has said so already, and another officer has to: %w",
-			message.New("about.record", "record", rec.GetNumber()), by, rpc.ErrState)
-	}
-	hidden.Fields = map[string]string{ledger.EventBy: by, ledger.EventNote: why}
-	if c.Sealed, err = keyring.SealFor(s.ledger.State(), hidden, s.cfg.Centre, rec.GetAuthority()); err != nil {
-		return nil, err
-	}
-	s.records.NoteFirstStep(rec.GetSeq())
-	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_LiftHold{LiftHold: c}}); err != nil {
-		return nil, err
-	}
-	return s.showHolds(rec)
-}
-
-// toHold returns a record for an officer of its authority, or of a centre above it.
-func (s *Service) toHold(ctx context.Context, req *nodepb.HoldRecordRequest) (rec *registrypb.Record, by, why string, err error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
-		return nil, "", "", err
-	}
-	if by, why, err = reasoned(ctx, req.GetReason()); err == nil {
-		_, err = s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
-	}
-	if err == nil {
-		rec, err = s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: req.GetNumber(), Level: nodepb.ReadLevel_LOCAL})
-	}
-	if err != nil {
-		return nil, "", "", fmt.Errorf("record %.80s: %w", req.GetNumber(), err)
-	}
-	return rec, by, why, nil
-}
-
-func (s *Service) showHolds(rec *registrypb.Record) (*nodepb.RecordHolds, error) {
-	rec, err := s.ledger.State().RecordBySeq(rec.GetSeq())
-	if err != nil {
-		return nil, err
-	}
-
-	holds := holdsOf(s.keys, rec)
-	for i, h := range rec.GetHolds() {
-		holds[i].Pending = s.ledger.IsPending(ledger.Hold, rec.GetNumber(), h.GetId())
-	}
-	return &nodepb.RecordHolds{Number: rec.GetNumber(), Holds: holds}, nil
-}
-
-// holdsOf shows what k opens of who holds a record.
-func holdsOf(k *keyring.Keys, rec *registrypb.Record) (out []*nodepb.RecordHold) {
-	for _, h := range rec.GetHolds() {
-		v := &nodepb.RecordHold{Centre: h.GetCentre(), HeldAtMillis: h.GetHeldAtMillis(), LiftedAtMillis: h.GetLiftedAtMillis()}
-		if hidden, err := k.OpenHidden(h.GetSealed()); err == nil {
-			v.By, v.Reason = hidden.Fields[ledger.EventBy], hidden.Fields[ledger.EventNote]
-			v.HeldAtMillis = hidden.EnteredAt(h.GetHeldAtMillis())
-		}
-		if hidden, err := k.OpenHidden(h.GetLifting().GetSealed()); err == nil {
-			v.LiftingBy, v.LiftingWhy = hidden.Fields[ledger.EventBy], hidden.Fields[ledger.EventNote]
-		}
-		out = append(out, v)
-	}
-	return out
 }

@@ -163,7 +163,7 @@ func (s *Service) itemsToRelease(a *registrypb.Appraisal) (free []*registrypb.Ap
 		case err != nil:
 			return nil, 0, err
 		case len(registry.ItemsToDestroy(rec, x)) == 0:
-		case s.isHeld(rec):
+		case s.isHeldIn(a, rec, registry.ItemsToDestroy(rec, x)...):
 			held++
 		default:
 			free = append(free, x)
@@ -265,10 +265,10 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 				return nil, err
 			}
 		}
-		staying, unverified := items.staying(among(x.GetOrdinals())), s.unverifiedImport(ctx, rec)
+		staying, unverified, isHeld := items.staying(among(x.GetOrdinals())), s.unverifiedImport(ctx, rec), s.heldTest(rec)
 		for _, ordinal := range x.GetOrdinals() {
 			id := item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}
-			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: s.isHeld(rec),
+			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: isHeld(ordinal),
 				UnverifiedImport: unverified}
 			if x.GetKeepUntilMillis() == 0 {
 				v.DestroyedAtMillis = cmp.Or(registry.ItemDestroyedAt(rec, id.Ordinal), rec.GetDestroyedAtMillis())

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
@@ -20,7 +22,7 @@ const itemsPerDueRecord = 5
 
 // termsBasis is what the terms of a record's items depend on beside its files. A note with another basis is out of date.
 func (s *Service) termsBasis(rec *registrypb.Record) catalogue.TermsBasis {
-	decisions := len(rec.GetItemVerdicts()) + len(rec.GetScans()) + int(s.records.LastCorrection(rec)) // all only grow
+	decisions := len(rec.GetItemVerdicts()) + len(rec.GetScans()) + len(rec.GetLaterRecords()) + int(s.records.LastCorrection(rec)) // all only grow
 	return catalogue.TermsBasis{Verdicts: decisions, KeepUntilMillis: rec.GetKeepUntilMillis(), LookBackYears: s.cfg.LookBackYears}
 }
 
@@ -126,8 +128,12 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 		return false, err
 	}
 	title, _, _ := hidden.Title()
+	isHeld := s.heldTest(rec)
 	of := &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: clip(title), State: recordinfo.PhaseName(registry.StateOf(rec)),
-		Held: s.isHeld(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
+		Held: isHeld(), UnverifiedImport: s.unverifiedImport(ctx, rec)}
+	free := proto.CloneOf(of) // for the neighbours of a held item
+	free.Held = false
+	ofItem := map[bool]*nodepb.DueRecord{true: of, false: free}
 	isListed, isOriginal := among(p.listed[seq]), s.keptAsOriginals(ctx, rec)
 	isDue := func(x *keptItem) bool {
 		return x.hasContent() && x.end.before(p.horizon) && !isListed(x) && !isOriginal(x)
@@ -150,7 +156,8 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 			full, p.reply.NextBeforeSeq, p.reply.NextAfterItem = true, seq+1, uint32(x.id.Ordinal-1)
 		default:
 			p.room--
-			p.reply.Items = append(p.reply.Items, &nodepb.DueRecordItem{Id: x.id.String(), Record: of, Title: clip(x.Title), Code: clip(x.Code),
+			p.reply.Items = append(p.reply.Items, &nodepb.DueRecordItem{Id: x.id.String(), Record: ofItem[of.GetHeld() && isHeld(uint32(x.id.Ordinal))],
+				Title: clip(x.Title), Code: clip(x.Code),
 				Formed: uint32(x.Year), RetentionYears: int32(yearsOf(x.Item)), UntilMillis: x.end.millis(), SharedFiles: uint32(shared)})
 		}
 	}

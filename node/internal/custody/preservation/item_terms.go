@@ -124,7 +124,10 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 		items = append(items, x)
 		return err
 	})
-	return items, err
+	if err != nil {
+		return items, err
+	}
+	return items, s.keepAsLater(ctx, rec, items)
 }
 
 // yearsOf returns the retention term that an item states: years, [intake.Permanent], or 0 if it states none that has an end.
@@ -183,7 +186,8 @@ func among(ordinals []uint32) func(*keptItem) bool {
 // mayMixTerms reports whether the items of a record can have different terms.
 func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 	uniform := []string{delivery.FormFolder, delivery.FormCase, delivery.FormDocument, delivery.FormStream}
-	return rec.GetSeries() == "" && rec.GetScanOf() == nil && (len(rec.GetItemVerdicts()) > 0 || rec.GetCorrections() != 0 || !slices.Contains(uniform, records.PackageForm(hidden)))
+	decided := len(rec.GetItemVerdicts())+len(rec.GetContinues()) > 0 || rec.GetCorrections() != 0
+	return rec.GetSeries() == "" && rec.GetScanOf() == nil && (decided || !slices.Contains(uniform, records.PackageForm(hidden)))
 }
 
 // lastItemEnd returns the end of an item's term that the record's own may fall short of; 0 if there is none. That is a term that an item was
@@ -191,8 +195,9 @@ func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 func (s *Service) lastItemEnd(ctx context.Context, rec *registrypb.Record) (termEnd, error) {
 	corrected, errCorrected := s.lastCorrectedEnd(ctx, rec)
 	converted, err := s.lastConvertedEnd(ctx, rec)
-	last := max(corrected, converted, givenEnd(registry.ItemsKeptUntil(rec)))
-	if err = errors.Join(err, errCorrected); err != nil || rec.GetKeepUntilMillis() == 0 {
+	ofVersions, errVersions := s.lastVersionEnd(ctx, rec)
+	last := max(corrected, converted, ofVersions)
+	if err = errors.Join(err, errCorrected, errVersions); err != nil || rec.GetKeepUntilMillis() == 0 {
 		return last, err
 	}
 	terms, err := s.TermsOf(ctx, rec)

@@ -37,30 +37,38 @@ func doomedItems(a *registrypb.Appraisal) []*registrypb.AppraisedItems {
 	return slices.DeleteFunc(losing, func(x *registrypb.AppraisedItems) bool { return x.GetKeepUntilMillis() != 0 })
 }
 
-func includes(x *registrypb.AppraisedItems, ordinal uint32) bool {
-	return len(x.GetOrdinals()) == 0 || slices.Contains(x.GetOrdinals(), ordinal)
+// isAmong reports whether some verdicts, which name ascending ordinals or none, are about a version.
+func isAmong(verdicts []*registrypb.AppraisedItems, v registry.Version) bool {
+	return slices.ContainsFunc(verdicts, func(x *registrypb.AppraisedItems) bool {
+		_, named := slices.BinarySearch(x.GetOrdinals(), uint32(v.Ordinal))
+		return x.GetSeq() == v.Record.GetSeq() && (named || len(x.GetOrdinals()) == 0)
+	})
 }
 
-// scansOf returns the scans that are left of what an appraisal destroys.
+// scansOf returns the scans that are left of what an appraisal destroys. They go with the newest version of their item.
 func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) {
-	for _, x := range doomedItems(a) {
+	lineage, doomed := s.ledger.State().Lineage(), doomedItems(a)
+	seen := map[uint64]bool{}
+	for _, x := range doomed {
 		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
 		if err != nil {
 			return nil, err
 		}
-		records, err := recordinfo.ScanRecords(s.ledger.State(), rec)
-		if err != nil {
-			return nil, err
-		}
 
-		for _, scans := range records {
+		for _, some := range lineage.Scans(rec) {
+			scans := some.Record
+			if seen[scans.GetSeq()] || scans.GetPurgedAtMillis() != 0 || scans.GetDestroyedAtMillis() != 0 {
+				continue
+			}
+			seen[scans.GetSeq()] = true
+
 			d := doomedScans{record: scans}
-			for i, ordinal := range scans.GetScanOf().GetOrdinals() {
-				if registry.ItemDestroyedAt(scans, i+1) == 0 && includes(x, ordinal) {
+			for i, v := range lineage.Scanned(registry.Version{Record: scans}) {
+				if registry.ItemDestroyedAt(scans, i+1) == 0 && isAmong(doomed, v) {
 					d.ordinals = append(d.ordinals, uint32(i+1))
 				}
 			}
-			if len(d.ordinals) == 0 || scans.GetPurgedAtMillis() != 0 || scans.GetDestroyedAtMillis() != 0 {
+			if len(d.ordinals) == 0 {
 				continue
 			}
 			if err := storage.NotDestroyed(scans); err != nil { // its block may end, and it would then outlive its item
@@ -69,7 +77,7 @@ func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) 
 			all = append(all, d)
 		}
 	}
-	return all, nil
+	return all, lineage.Err()
 }
 
 // addScans puts on a new appraisal the scans of what it destroys.
@@ -114,7 +122,7 @@ func (s *Service) checkScans(a *registrypb.Appraisal) error {
 
 // checkWaitingScans refuses to destroy an item whose new scan is not registered yet. That would erase pages which nobody has appraised.
 func (s *Service) checkWaitingScans(a *registrypb.Appraisal) error {
-	doomed := doomedItems(a)
+	lineage, doomed := s.ledger.State().Lineage(), doomedItems(a)
 	for _, waiting := range s.quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Received, intake.Inspected, intake.Accepted, intake.Snapshotted}}) {
 		if !recordinfo.IsScan(waiting.Batch) {
 			continue
@@ -128,27 +136,22 @@ func (s *Service) checkWaitingScans(a *registrypb.Appraisal) error {
 			return err
 		}
 
-		for _, x := range doomed {
-			if x.GetSeq() == of.GetSeq() && slices.ContainsFunc(of.GetOrdinals(), func(n uint32) bool { return includes(x, n) }) {
+		for _, v := range lineage.Scanned(registry.Version{Record: &registrypb.Record{ScanOf: of}}) {
+			if isAmong(doomed, v) {
 				return message.New("scan.waits", "submission", waiting.ID.Hex()[:16]).Wrap(rpc.ErrState)
 			}
 		}
 	}
-	return nil
-}
-
-// isHeld reports a hold on a record or its scans, or on the items that it has renditions of. One that cannot be ruled out counts.
-func (s *Service) isHeld(rec *registrypb.Record) bool {
-	held, errHeld := recordinfo.HeldWithScans(s.ledger.State(), rec)
-	o, err := s.lists.Original(rec)
-	return held || errHeld != nil || err != nil || o.Record != nil && s.isHeld(o.Record)
+	return lineage.Err()
 }
 
 // scansMayGo is [Service.mayGo] for scans. The same order checks the terms of their items, unless it passes these over as blocked.
 func (s *Service) scansMayGo(scans *registrypb.Record) error {
-	original, err := s.ledger.State().RecordBySeq(scans.GetScanOf().GetSeq())
-	if err == nil && registry.Blocked(original) {
-		return storage.NotDestroyed(original)
+	lineage := s.ledger.State().Lineage()
+	for _, v := range lineage.Scanned(registry.Version{Record: scans}) {
+		if registry.Blocked(v.Record) {
+			return storage.NotDestroyed(v.Record)
+		}
 	}
-	return err
+	return lineage.Err()
 }

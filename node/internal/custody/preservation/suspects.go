@@ -91,7 +91,8 @@ func (s SuspectsServer) FailReload(ctx context.Context, req *nodepb.MarkVersionR
 
 // markVersion registers an event of a version, unless that is its newest mark already.
 func (s *Service) markVersion(ctx context.Context, req *nodepb.MarkVersionRequest, kind life.Event) (*nodepb.Record, error) {
-	rec, by, why, err := s.toHold(ctx, &nodepb.HoldRecordRequest{Number: req.GetNumber(), Reason: req.GetReason()})
+	v, by, why, err := s.toHold(ctx, &nodepb.HoldRecordRequest{Number: req.GetNumber(), Reason: req.GetReason()})
+	rec := v.Record
 	if err != nil {
 		return nil, err
 	}

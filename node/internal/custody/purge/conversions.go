@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
 	"dengbei/registry/life"
@@ -44,7 +44,7 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		if err != nil {
 			return err
 		}
-		c.Id = carryover.DerivedBlockID(p, other.GetSeq())
+		c.Id = derivedBlockID(p, other.GetSeq())
 		blocks = append(blocks, restrictionOf(other, c))
 	}
 	if err := s.c.Ledger.Restrict(ctx, blocks...); err != nil {
@@ -62,26 +62,31 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 
 // derivedFrom returns a record's new scans, conversions and cancelled imports, as far as they are not blocked yet.
 func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (derived []*registrypb.Record, _ error) {
-	scans, errScans := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	lineage := s.c.Ledger.State().Lineage()
+	for _, scans := range lineage.Scans(rec) {
+		derived = append(derived, scans.Record)
+	}
 	conversions, err := s.c.Records.ConversionRecords(ctx, rec)
 	earlier, errEarlier := s.cancelledImports(ctx, rec.GetSeq())
 
-	derived = slices.DeleteFunc(slices.Concat(scans, conversions, earlier), func(r *registrypb.Record) bool {
+	derived = slices.DeleteFunc(slices.Concat(derived, conversions, earlier), func(r *registrypb.Record) bool {
 		return registry.Blocked(r) || !s.c.Ledger.State().Keeps(s.c.Node.Centre, r)
 	})
-	return derived, errors.Join(errScans, errEarlier, err)
+	return derived, errors.Join(lineage.Err(), errEarlier, err)
 }
 
-// cancelledImports returns the cancelled records from which an imported one has its items or files. While it still awaits their work,
-// they have to stay readable, and only its report names them.
+// cancelledImports returns the cancelled records from which an imported one has its items or files.
 func (s *Service) cancelledImports(ctx context.Context, seq uint64) (all []*registrypb.Record, _ error) {
 	rec, err := s.c.Ledger.State().BehindBlock(seq)
-	if err != nil || rec.GetImport() == nil || rec.GetAwaitsWork() || rec.GetPurgedAtMillis() != 0 {
+	if err != nil || rec.GetImport() == nil || rec.GetPurgedAtMillis() != 0 {
 		return nil, err
 	}
 	seqs, _ := s.c.Files.Sharing(ctx, rec, maxSharing) // nothing may hold a block up; the report says what was not compared
 	for _, p := range rec.GetPredecessors() {
 		seqs = append(seqs, p.GetSeq())
+	}
+	for _, link := range rec.GetContinues() {
+		seqs = append(seqs, link.GetOther())
 	}
 
 	for _, earlier := range slices.Compact(slices.Sorted(slices.Values(seqs))) {
@@ -100,7 +105,7 @@ func (s *Service) cancelledImports(ctx context.Context, seq uint64) (all []*regi
 type derivedBlock struct {
 	purge    *registrypb.Purge
 	record   *registrypb.Record
-	separate bool // it takes an approval of its own: a unit's conversion, or a cancelled import
+	separate bool // it takes an approval of its own: a unit's conversion, a cancelled import, or scans that another record has too
 }
 
 func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _ error) {
@@ -108,7 +113,7 @@ func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _
 	purges, err := state.Purges()
 	for _, p := range purges {
 		seq := p.GetBlock().GetSeq()
-		if p.GetPurgedAtMillis() != 0 || p.GetUnblocking() != nil || !bytes.Equal(p.GetBlock().GetId(), carryover.DerivedBlockID(original, seq)) {
+		if p.GetPurgedAtMillis() != 0 || p.GetUnblocking() != nil || !bytes.Equal(p.GetBlock().GetId(), derivedBlockID(original, seq)) {
 			continue
 		}
 
@@ -118,7 +123,10 @@ func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _
 		if err := errors.Join(errRecord, errBehind, err); err != nil {
 			return nil, err
 		}
-		all = append(all, derivedBlock{p, rec, o.ByUnit || o.Record == nil})
+		isElsewhere := func(part recordinfo.Original) bool {
+			return o.Scans && part.Record.GetSeq() != original.GetBlock().GetSeq() && storage.NotDestroyed(part.Record) == nil
+		}
+		all = append(all, derivedBlock{p, rec, o.ByUnit || o.Record == nil || slices.ContainsFunc(o.Parts(), isElsewhere)})
 	}
 	return all, err
 }
@@ -160,11 +168,16 @@ func (s *Service) follows(b derivedBlock, c *registrypb.DecidePurge) (bool, erro
 		return !b.separate || !approved, nil
 	}
 	apart := b.separate || len(b.purge.GetClassified()) > 0 // an officer has begun a purge of its own
-	if approved || apart || registry.Held(b.record) || bytes.Equal(c.GetOfficer(), b.purge.GetBlock().GetBlockedBy()) {
+	if approved || apart || s.isHeld(b.record) || bytes.Equal(c.GetOfficer(), b.purge.GetBlock().GetBlockedBy()) {
 		return false, nil
 	}
-	spared, err := s.c.CarryOver.Spares(b.record)
-	return !spared, err
+	x, err := s.spared(b.record)
+	return !x.kept, err
+}
+
+// isHeld reports a hold on any version of a record's items, or on their scans.
+func (s *Service) isHeld(rec *registrypb.Record) bool {
+	return s.c.Ledger.State().Lineage().Held(registry.Version{Record: rec})
 }
 
 func (s *Service) proposeAll(ctx context.Context, commands []*registrypb.Command) error {

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -50,7 +52,10 @@ func (s *Service) lastOrdinal(ctx context.Context, rec *registrypb.Record) (last
 	if err != nil {
 		return 0, err
 	}
-	err = s.c.Lists.EachDescribed(ctx, rec, func(ordinal int, _, _ *item.Item) { last = ordinal })
+	err = s.c.Lists.EachArrived(ctx, rec, func(c *itemlist.Current) error {
+		last = c.ID.Ordinal
+		return nil
+	})
 	if err != nil && isGone(rec, err) {
 		return math.MaxInt32, nil
 	}
@@ -87,7 +92,7 @@ func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *regis
 		if !registry.KeepsWork(p) {
 			return nil
 		}
-		return s.c.CarryOver.Classify(ctx, p, nil)
+		return s.classify(ctx, p, nil)
 	}
 
 	ordinals, err := s.ordinalsOf(ctx, rec, req.GetItems())
@@ -99,22 +104,23 @@ func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *regis
 	case len(ordinals) == 0:
 		return nil
 	case approved:
-		return s.c.CarryOver.Classify(ctx, p, ordinals)
+		return s.classify(ctx, p, ordinals)
 	}
-	return s.c.CarryOver.Keep(ctx, p, ordinals)
+	return s.keep(ctx, p, ordinals)
 }
 
-// releaseScans approves the purges of spared scans that no item needs any more, under the approval of their original's.
+// releaseScans ends the blocks of spared scans whose items have come in again, and approves the purges of those that no item needs any
+// more. Both happen under the approval of their original's purge.
 func (s *Service) releaseScans(ctx context.Context) error {
 	state := s.c.Ledger.State()
-	_, err := s.released.Get(state, registry.PurgesRevision, "", func() (struct{}, error) {
+	_, err := s.released.Get(state, registry.PurgesRevision, strconv.FormatUint(state.Size(), 10), func() (struct{}, error) {
 		purges, err := state.Purges()
 		for _, p := range purges {
 			if len(p.GetClassified()) == 0 || p.GetPurgedAtMillis() == 0 || state.CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
 				continue
 			}
 			if by := s.field(p.GetApproval().GetSealed(), keyring.HiddenDecidedBy); by != "" {
-				err = errors.Join(err, s.decideConversions(ctx, p, by, ""))
+				err = errors.Join(err, s.unblockReturned(ctx, p, by), s.decideConversions(ctx, p, by, ""))
 			}
 		}
 		return struct{}{}, err
@@ -122,10 +128,36 @@ func (s *Service) releaseScans(ctx context.Context) error {
 	return err
 }
 
+func (s *Service) unblockReturned(ctx context.Context, original *registrypb.Purge, by string) error {
+	all, err := s.blockedWith(original)
+	if err != nil {
+		return err
+	}
+
+	var commands []*registrypb.Command
+	for _, b := range all {
+		x, err := s.spared(b.record)
+		if err != nil {
+			return err
+		}
+		if !x.returned {
+			continue
+		}
+
+		c, err := s.decision(b.purge, by, "原件已重新登记 (its item is registered again)")
+		if err != nil {
+			return err
+		}
+		c.Unblock = true
+		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
+	}
+	return s.proposeAll(ctx, commands)
+}
+
 // notSpared refuses to end the block of scans that wait for their items, whose labels they would lack.
 func (s *Service) notSpared(scans *registrypb.Record) error {
-	spared, err := s.c.CarryOver.Spares(scans)
-	if spared {
+	x, err := s.spared(scans)
+	if x.kept && !x.returned {
 		return message.New("due.spared").Wrap(rpc.ErrState)
 	}
 	return err
@@ -137,12 +169,13 @@ func (s *Service) addWork(v *nodepb.RecordPurge, rec *registrypb.Record, p *regi
 	for _, ordinal := range p.GetClassified() {
 		v.ClassifiedItems = append(v.ClassifiedItems, item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}.String())
 	}
-	if v.Spared, err = s.c.CarryOver.Spares(rec); err != nil {
+	x, err := s.spared(rec)
+	if v.Spared = x.kept; err != nil {
 		return err
 	}
 
 	if p.GetApproval() == nil && p.GetUnblocking() == nil {
-		v.LostWork, v.KeptWork, err = s.c.CarryOver.Count(rec, p)
+		v.LostWork, v.KeptWork, err = s.countWork(rec, p)
 	}
 	return err
 }

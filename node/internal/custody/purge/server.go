@@ -170,9 +170,7 @@ func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*
 	if !registry.Blocked(rec) || req.GetId() != hex.EncodeToString(p.GetBlock().GetId()) {
 		return nil, fmt.Errorf("record %s is not blocked, or under another block: %w", rec.GetNumber(), registry.ErrNotBlocked)
 	}
-	if held, err := recordinfo.HeldWithScans(s.c.Ledger.State(), rec); err != nil {
-		return nil, err
-	} else if held {
+	if s.isHeld(rec) {
 		return nil, fmt.Errorf("record %s stays blocked: %w", rec.GetNumber(), registry.ErrHeld)
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)

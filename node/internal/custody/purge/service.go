@@ -12,8 +12,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/exclusion"
-	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemindex"
@@ -57,7 +57,7 @@ type Config struct {
 	Records      *records.Service
 	Exclusions   *exclusion.Service
 	Preservation *preservation.Service
-	CarryOver    *carryover.Service
+	Continuity   *continuity.Service
 
 	ForgetCarriers func() // drops decrypted carrier reports, whose faults may name files
 }

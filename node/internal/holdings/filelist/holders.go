@@ -10,6 +10,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -73,7 +74,12 @@ func (c *Codes) Holder(ctx context.Context, claim Claim, code string) (found Hol
 		return found, err
 	}
 
-	for _, seq := range seqs {
+	later, err := c.laterHolders(ctx, seqs, code)
+	if err != nil {
+		return found, err
+	}
+
+	for _, seq := range append(seqs, later...) {
 		rec, err := c.f.ledger.State().RecordBySeq(seq)
 		if err != nil {
 			return found, err
@@ -104,6 +110,39 @@ func (c *Codes) Holder(ctx context.Context, claim Claim, code string) (found Hol
 		return found, nil
 	}
 	return c.acceptedWith(claim, code)
+}
+
+// RecordsWithCodes returns the positions of the records that have had one of some codes, as far as the catalogue knows them.
+func (f *Lists) RecordsWithCodes(ctx context.Context, codes []string) (all []uint64, _ error) {
+	c, err := f.Codes(ctx)
+	for i := 0; i < len(codes) && err == nil; i++ {
+		var seqs []uint64
+		seqs, err = c.candidates(ctx, codes[i])
+		all = append(all, seqs...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all))), err
+}
+
+// laterHolders returns the positions of the other records in which an item of some records has a code by an earlier version's
+// correction. The catalogue knows such a code only under the record that was corrected.
+func (c *Codes) laterHolders(ctx context.Context, seqs []uint64, code string) (later []uint64, _ error) {
+	lineage := c.f.ledger.State().Lineage()
+	for _, seq := range seqs {
+		rec, err := c.f.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return nil, err
+		}
+		if rec.GetCorrections() == 0 {
+			continue
+		}
+		for _, v := range lineage.Later(registry.Version{Record: rec}) {
+			isNew := !slices.Contains(seqs, v.Record.GetSeq()) && registry.MayHaveItemsInForce(v.Record)
+			if isNew && len(c.itemsOf(ctx, v.Record)[typed.CodeKey(code)]) > 0 {
+				later = append(later, v.Record.GetSeq())
+			}
+		}
+	}
+	return later, lineage.Err()
 }
 
 // candidates returns the positions of the records that have had a code.

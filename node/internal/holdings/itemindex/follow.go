@@ -173,7 +173,7 @@ func (x *Index) note(w *writer, s span) error {
 			return err
 		}
 	}
-	if err := w.noteCorrections(s); err != nil {
+	if err := errors.Join(w.noteCorrections(s), x.refreshVersions(w, s.changedRecords())); err != nil {
 		return err
 	}
 	if n := len(s.records); n > 0 {

@@ -20,7 +20,7 @@ func notEnded(column string) string {
 
 // keepLeftOut notes which items of a superseded record are in force now, and counts these.
 func (w *writer) keepLeftOut(r *registrypb.Record) error {
-	if len(r.GetLeftOut()) == 0 && r.GetWithdrawnAtMillis() == 0 {
+	if len(r.GetLeftOut()) == 0 && r.GetWithdrawnAtMillis() == 0 && len(r.GetContinuedBy()) == 0 {
 		return nil
 	}
 	seq := r.GetSeq()

@@ -61,11 +61,18 @@ func (x *Index) FollowAppraisals(ctx context.Context, all []*registrypb.Disposal
 
 	return x.update(ctx, func(w *writer) error {
 		for _, d := range all {
+			var seqs []uint64
 			for _, r := range d.GetAppraisal().GetRecords() {
-				w.refreshRecord(r.GetSeq())
+				seqs = append(seqs, r.GetSeq())
 			}
 			for _, r := range d.GetAppraisal().GetItems() {
-				w.refreshRecord(r.GetSeq())
+				seqs = append(seqs, r.GetSeq())
+			}
+			for _, seq := range seqs {
+				w.refreshRecord(seq)
+			}
+			if err := x.refreshVersions(w, seqs); err != nil {
+				return err
 			}
 			w.exec("INSERT OR IGNORE INTO appraisal VALUES (?)", step(d))
 		}

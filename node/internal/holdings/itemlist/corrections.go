@@ -134,6 +134,11 @@ func (c *corrections) applyTo(it *item.Item, ordinal int) *item.Item {
 		corrected.Files = it.Files
 		it = &corrected
 	}
+	return it
+}
+
+// applyLostTo adds a revision for each correction of an item that is lost.
+func (c *corrections) applyLostTo(it *item.Item, ordinal int) {
 
 	for _, list := range slices.Backward(c.lost) {
 		if !hasOrdinal(list.GetItems(), ordinal) {
@@ -150,7 +155,6 @@ func (c *corrections) applyTo(it *item.Item, ordinal int) *item.Item {
 			it.Retention = item.Permanent
 		}
 	}
-	return it
 }
 
 func (c *corrections) proofOf(ordinal int) certificates.CorrectedLine {

@@ -46,6 +46,9 @@ func (c *Current) Replacement() (scan item.ID) {
 			scan = r.ID
 		}
 	}
+	if scan.Ordinal == 0 && c.Of != nil { // a later version of the item has come with other files
+		return c.Of.ID()
+	}
 	return scan
 }
 
@@ -70,7 +73,7 @@ func unlessBlocked(err error) error {
 // Before returns the item without the renditions that were registered from a position of the log on.
 func (c *Current) Before(seq uint64) *Current {
 	earlier := slices.DeleteFunc(slices.Clone(c.Renditions.Scans()), func(r Rendition) bool { return r.Record.GetSeq() >= seq })
-	before := newCurrent(c.Entry, itemScans{earlier, c.Unread}, c.TermIsCode)
+	before := newCurrent(c.Entry, itemScans{read: earlier, unread: c.Unread}, c.TermIsCode)
 	before.siblings = c.siblings
 	return before
 }
@@ -114,22 +117,26 @@ func (l *Lists) EachCurrent(ctx context.Context, rec *registrypb.Record, visit f
 // withScans reads the scans that concern some entries of a record, or all.
 func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (func(*Entry) (*Current, error), error) {
 	o, errOriginal := l.Original(rec)
-	own, errOwn := l.scans(ctx, rec, ordinals...)
-	siblings, err := l.scans(ctx, o.Record, o.Ordinals()...)
+	own, err := l.scans(ctx, rec, ordinals...)
+	siblings := map[uint64]map[int]itemScans{}
+	for _, part := range o.Parts() {
+		found, errPart := l.scans(ctx, part.Record, part.Ordinals()...)
+		siblings[part.Record.GetSeq()], err = found, errors.Join(err, errPart)
+	}
 
-	termIsCode := l.termChecker(ctx, rec, o)
+	termIsCode := l.termChecker(ctx, rec)
 	return func(e *Entry) (*Current, error) {
 		isCode, err := termIsCode(e)
 		if err != nil {
 			return nil, err
 		}
 
-		c := newCurrent(e, own[e.ID.Ordinal], isCode)
+		c := newCurrent(e, own[e.ID.Ordinal].passedTo(e.Item.Files), isCode)
 		if e.Of != nil {
-			c.siblings = siblings[e.Of.Ordinal]
+			c.siblings = siblings[e.Of.Record.GetSeq()][e.Of.Ordinal].passedTo(e.Of.itemFiles)
 		}
 		return c, nil
-	}, errors.Join(errOriginal, errOwn, err)
+	}, errors.Join(errOriginal, err)
 }
 
 func newCurrent(e *Entry, scans itemScans, termIsCode bool) *Current {
@@ -170,5 +177,6 @@ func (c *Current) describe() *item.Item {
 func (l *Lists) IsAsCertified(rec *registrypb.Record) (bool, error) {
 	o, err := l.Original(rec)
 	changed := rec.GetCorrections() != 0 || rec.GetKeepUntilMillis() != 0 || len(rec.GetScans())+len(rec.GetItemVerdicts()) > 0
-	return !changed && o.Record == nil, err
+	hasVersions := rec.GetLinked() || registry.AwaitsLinks(rec) || len(rec.GetLaterRecords()) > 0
+	return !changed && !hasVersions && o.Record == nil, err
 }

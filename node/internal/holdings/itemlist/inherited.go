@@ -65,17 +65,29 @@ func (l *Lists) HasInheritedTerms(ctx context.Context, rec *registrypb.Record) (
 // or nil if there is none. Renditions follow their originals.
 func (l *Lists) ClosedByInheritance(ctx context.Context, rec *registrypb.Record) (func(ordinal int) bool, error) {
 	o, errOriginal := l.Original(rec)
-	own, errOwn := l.inheritanceOf(ctx, rec)
-	original, err := l.inheritanceOf(ctx, o.Record)
-	if err := errors.Join(errOriginal, errOwn, err); err != nil {
+	own, err := l.inheritanceOf(ctx, rec)
+	if err := errors.Join(errOriginal, err); err != nil {
 		return nil, err
 	}
 
-	all := own.unknown != nil || original.unknown != nil || o.ByUnit && len(original.Closed) > 0 // a unit's conversion may have any item's pages
-	if !all && len(own.Closed) == 0 && !slices.ContainsFunc(o.Ordinals(), func(ordinal int) bool { return original.Closed[ordinal] }) {
+	all, some, originals := own.unknown != nil, len(own.Closed) > 0, map[uint64]inheritance{}
+	for _, part := range o.Parts() {
+		original, err := l.inheritanceOf(ctx, part.Record)
+		if err != nil {
+			return nil, err
+		}
+		originals[part.Record.GetSeq()] = original
+		all = all || original.unknown != nil || o.ByUnit && len(original.Closed) > 0 // a unit's conversion may have any item's pages
+		some = some || slices.ContainsFunc(part.Ordinals(), func(ordinal int) bool { return original.Closed[ordinal] })
+	}
+	if !all && !some {
 		return nil, nil
 	}
-	return func(ordinal int) bool { return all || own.Closed[ordinal] || original.Closed[o.Ordinal(ordinal)] }, nil
+
+	return func(ordinal int) bool {
+		part := o.For(ordinal)
+		return all || own.Closed[ordinal] || part.Record != nil && originals[part.Record.GetSeq()].Closed[part.Ordinal(ordinal)]
+	}, nil
 }
 
 // inheritanceOf returns what is stored for a record, and works it out if nothing is.

@@ -40,6 +40,7 @@ type Lists struct {
 	sharing    listCache[Sharing]
 	unchecked  listCache[[][]int]
 	controlled listCache[map[int]uint64]
+	works      listCache[works]
 }
 
 // New returns the lists. A [Lister] registers them.
@@ -66,11 +67,19 @@ func (l *Lists) EachRegistered(ctx context.Context, rec *registrypb.Record, visi
 
 // each gives visit entries that have no proofs.
 func (l *Lists) each(ctx context.Context, rec *registrypb.Record, visit func(*Entry) error) error {
-	entryOf, err := l.describer(ctx, rec)
+	return l.eachWith(ctx, rec, true, visit)
+}
+
+// eachOwn is [Lists.each] without the labels of later versions, which take theirs from these.
+func (l *Lists) eachOwn(ctx context.Context, rec *registrypb.Record, visit func(*Entry) error) error {
+	return l.eachWith(ctx, rec, false, visit)
+}
+
+func (l *Lists) eachWith(ctx context.Context, rec *registrypb.Record, later bool, visit func(*Entry) error) error {
+	entryOf, err := l.describer(ctx, rec, later)
 	if err != nil {
 		return err
 	}
-
 	_, _, err = l.read(ctx, rec, func(ordinal int, line []byte) error {
 		e, err := entryOf(ordinal, bytes.Clone(line))
 		if err != nil {
@@ -81,9 +90,9 @@ func (l *Lists) each(ctx context.Context, rec *registrypb.Record, visit func(*En
 	return err
 }
 
-// describer returns a function that adds to a registered line its corrections, what it has from its volume, and what a rendition has from
-// its item.
-func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ordinal int, line []byte) (*Entry, error), error) {
+// describer returns a function that adds to a registered line its corrections, what it has from its volume and its other
+// versions, and what a rendition has from its item.
+func (l *Lists) describer(ctx context.Context, rec *registrypb.Record, later bool) (func(ordinal int, line []byte) (*Entry, error), error) {
 	corrected, err := l.readCorrections(ctx, rec)
 	if err != nil {
 		return nil, err
@@ -92,11 +101,16 @@ func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ord
 	if err != nil {
 		return nil, err
 	}
+	others, err := l.readOtherVersions(ctx, rec, later)
+	if err != nil {
+		return nil, err
+	}
 	originals, err := l.readOriginals(ctx, rec)
 	if err != nil {
 		return nil, err
 	}
 
+	lineage := l.ledger.State().Lineage()
 	return func(ordinal int, line []byte) (*Entry, error) {
 		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: line, corrected: corrected}
 		it, err := parse(rec, line)
@@ -105,9 +119,17 @@ func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ord
 		}
 
 		e.Item = corrected.applyTo(it, ordinal)
+		others.applyTo(e)
+		corrected.applyLostTo(e.Item, ordinal)
 		e.inherits = inherited.applyTo(e.Item, ordinal)
-		originals.link(e)
-		return e, nil
+		if later {
+			others.closeAsLater(e)
+		}
+		for _, o := range originals {
+			o.link(e)
+		}
+		e.appraisedUntil = appraisedUntil(lineage, e)
+		return e, lineage.Err()
 	}, nil
 }
 
@@ -122,7 +144,15 @@ type Entry struct {
 	root      *registrypb.ItemRoot
 	tree      *item.Tree
 	corrected *corrections
-	inherits  bool // it may have more from its volume than its line says
+	inherits  bool // it may have more from its volume, or from a later version, than its line says
+	uncertain bool // an earlier version cannot be read, and may have had more
+
+	appraisedUntil int64
+}
+
+// Version returns the entry as the registry knows it.
+func (e *Entry) Version() registry.Version {
+	return registry.Version{Record: e.Record, Ordinal: e.ID.Ordinal}
 }
 
 // find is [Lists.FindCurrent] without scans.
@@ -140,7 +170,7 @@ func (l *Lists) find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 	if err != nil {
 		return nil, err
 	}
-	entryOf, err := l.describer(ctx, rec)
+	entryOf, err := l.describer(ctx, rec, true)
 	if err != nil {
 		return nil, err
 	}

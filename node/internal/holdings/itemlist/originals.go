@@ -23,8 +23,9 @@ type Link struct {
 	Ordinal int                // 0 if a unit's conversion has the archival code of no item, or of several
 	Scan    bool
 
-	files         uint64 // see [recordinfo.Original]
-	termCorrected bool   // of the item
+	files         uint64      // see [recordinfo.Original]
+	termCorrected bool        // of the item
+	itemFiles     []item.File // that the item was registered with
 }
 
 // ID returns that of the item.
@@ -49,15 +50,30 @@ type originals struct {
 	stored inheritance        // what their volumes stated, if their list is gone
 
 	termCorrected map[int]bool // by ordinal
+	files         map[int][]item.File
 }
 
-func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*originals, error) {
+// readOriginals returns one for each record that has such items.
+func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (all []*originals, _ error) {
 	original, err := l.Original(rec)
-	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}, termCorrected: map[int]bool{}}
-	if err != nil || o.Record == nil {
-		return o, err
+	if err != nil {
+		return nil, err
 	}
-	if !o.Scans && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
+	for _, part := range original.Parts() {
+		o, err := l.readOriginal(ctx, part)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+func (l *Lists) readOriginal(ctx context.Context, original recordinfo.Original) (*originals, error) {
+	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}}
+	o.termCorrected, o.files = map[int]bool{}, map[int][]item.File{}
+	isConvertedScan := !o.Scans && o.Files != o.Record.GetSeq() // the item's files may have taken that scan's place
+	if !o.Scans && !o.ByUnit && !isConvertedScan && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
 		return o, nil // the centre's conversion was registered with its item's fields
 	}
 
@@ -73,6 +89,9 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*ori
 	}
 
 	// Nobody knows any more how far these were closed.
+	if o.Scans && o.Record.GetPurgedAtMillis() != 0 { // they are in use for a neighbour that has come in again
+		closed = o.Ordinals()
+	}
 	clear(o.items)
 	clear(o.byCode)
 	if o.stored, err = l.inheritanceOf(ctx, o.Record); err != nil {
@@ -101,7 +120,9 @@ func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ er
 func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 	add := func(e *Entry) error {
 		o.items[e.ID.Ordinal], o.termCorrected[e.ID.Ordinal] = Described(e.Item), HasCorrectedTerm(e.Item)
-		if e.inherits || slices.Contains(closed, e.ID.Ordinal) {
+		o.files[e.ID.Ordinal] = e.Item.Files
+		fromEarlier := slices.ContainsFunc(e.Item.Revisions(), func(r item.Revision) bool { return r.Inherited })
+		if e.inherits || fromEarlier || slices.Contains(closed, e.ID.Ordinal) {
 			addLabel(&o.closed, e.Item)
 		}
 		if o.ByUnit {
@@ -165,13 +186,14 @@ func (o *originals) addSharersLabels(ctx context.Context, l *Lists) error {
 
 // link gives a scan all fields of its item but the archival code. A conversion gets its fonds, and at least its label and term.
 func (o *originals) link(e *Entry) {
-	if o.Record == nil {
+	if o.Scans && o.Ordinal(e.ID.Ordinal) == 0 { // its item is in another record
 		return
 	}
 	e.Of = &Link{Record: o.Record, Ordinal: o.Ordinal(e.ID.Ordinal), Scan: o.Scans, files: o.Files}
 	if o.ByUnit {
 		e.Of.Ordinal = o.byCode[e.Item.Code]
 	}
+	e.Of.itemFiles = o.files[e.Of.Ordinal]
 
 	switch original, it := o.items[e.Of.Ordinal], e.Item; {
 	case original == nil && o.ByUnit: // it may have the content of any item

@@ -18,6 +18,7 @@ type Rendition struct {
 	Replaces   bool // it takes the place of all earlier files, and else follows them
 	Reason     string
 	FromSource bool // see [ScanOriginElement]
+	Inherited  bool // it was made for an earlier version of the item
 }
 
 // Renditions are those of one item, oldest first. The first is the registered one, even if that has no files.

@@ -29,25 +29,23 @@ const ScanOriginElement, ScanFromSource = "扫描来源", "导入来源的改动
 type itemScans struct {
 	read   Renditions
 	unread error
+
+	passedOver []uint64 // positions of the records of earlier versions' scans that this version does without
 }
 
 // scans returns by ordinal the scans in force of some items of a record, or of all. It reads nothing for items that have none.
 func (l *Lists) scans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (map[int]itemScans, error) {
 	all := map[int]itemScans{}
-	for _, seq := range rec.GetScans() {
-		holder, err := l.ledger.State().RecordBySeq(seq)
-		if err != nil {
-			return nil, err
-		}
-
+	lineage := l.ledger.State().Lineage()
+	for _, x := range lineage.Scans(rec) {
+		holder, scanned := x.Record, x.Items
 		var places []int
-		scanned := holder.GetScanOf().GetOrdinals()
 		for i, ordinal := range scanned {
-			if registry.ItemDestroyedAt(holder, i+1) == 0 && (len(ordinals) == 0 || slices.Contains(ordinals, int(ordinal))) {
+			if ordinal != 0 && x.Counts(i+1) && (len(ordinals) == 0 || slices.Contains(ordinals, ordinal)) {
 				places = append(places, i+1)
 			}
 		}
-		if len(places) == 0 || holder.GetEnded() != nil || holder.GetDestroyedAtMillis() != 0 {
+		if len(places) == 0 {
 			continue
 		}
 
@@ -60,10 +58,12 @@ func (l *Lists) scans(ctx context.Context, rec *registrypb.Record, ordinals ...i
 		}
 
 		for i, place := range places {
-			ordinal := int(scanned[place-1])
+			ordinal := scanned[place-1]
 			scans := all[ordinal]
 			if err == nil {
-				scans.read = append(scans.read, scanOf(found[i]))
+				scan := scanOf(found[i])
+				scan.Inherited = !x.Own
+				scans.read = append(scans.read, scan)
 			}
 			if err != nil || scanOf(found[i]).Replaces { // which also replaces an unread one
 				scans.unread = err
@@ -71,7 +71,7 @@ func (l *Lists) scans(ctx context.Context, rec *registrypb.Record, ordinals ...i
 			all[ordinal] = scans
 		}
 	}
-	return all, nil
+	return all, lineage.Err()
 }
 
 func scanOf(e *Entry) Rendition {
@@ -91,5 +91,6 @@ func scanOf(e *Entry) Rendition {
 
 // replace reports whether one of the scans takes the place of the files of the record at a position.
 func (s itemScans) replace(files uint64) bool {
-	return slices.ContainsFunc(s.read, func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > files })
+	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > files }
+	return slices.Contains(s.passedOver, files) || slices.ContainsFunc(s.read, replaces)
 }

@@ -8,14 +8,15 @@ import (
 	"dengbei/registry/item"
 )
 
-// AppraisedUntil returns the end of the longest term that an appraisal has given to an item, to its record, or to the item that it is a
-// rendition of. It is 0 if there is none, and may be [registry.KeptForEver].
-func (c *Current) AppraisedUntil() (millis int64) {
-	given := []int64{c.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(c.Record, uint32(c.ID.Ordinal))}
-	if c.Of != nil && c.Of.Ordinal != 0 {
-		given = append(given, c.Of.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(c.Of.Record, uint32(c.Of.Ordinal)))
-	}
+// AppraisedUntil returns the end of the longest term that an appraisal has given to any version of an item, to its record, or to the
+// item that it is a rendition of. It is 0 if there is none, and may be [registry.KeptForEver].
+func (c *Current) AppraisedUntil() (millis int64) { return c.appraisedUntil }
 
+func appraisedUntil(lineage *registry.Lineage, e *Entry) int64 {
+	given := []int64{lineage.KeptUntil(e.Version())}
+	if e.Of != nil && e.Of.Ordinal != 0 {
+		given = append(given, lineage.KeptUntil(registry.Version{Record: e.Of.Record, Ordinal: e.Of.Ordinal}))
+	}
 	if slices.Contains(given, registry.KeptForEver) {
 		return registry.KeptForEver
 	}

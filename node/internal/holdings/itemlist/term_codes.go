@@ -6,9 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -124,24 +122,31 @@ func itemsStateTermCode(ctx context.Context, r *intake.Record, tree delivery.Tre
 }
 
 // termChecker returns a test for the items of a record whose years may come from a code, and were not corrected.
-func (l *Lists) termChecker(ctx context.Context, rec *registrypb.Record, o recordinfo.Original) func(*Entry) (bool, error) {
-	if o.Scans && o.Record != nil { // they have the terms of their items
-		rec = o.Record
-	}
-	hasCodes := sync.OnceValues(func() (bool, error) {
+func (l *Lists) termChecker(ctx context.Context, rec *registrypb.Record) func(*Entry) (bool, error) {
+	known := map[uint64]bool{}
+	hasCodes := func(rec *registrypb.Record) (bool, error) {
+		if found, ok := known[rec.GetSeq()]; ok {
+			return found, nil
+		}
 		found, err := l.HasTermCodes(ctx, rec)
 		if errors.Is(err, rpc.ErrLost) || errors.Is(err, registry.ErrBlocked) || errors.Is(err, registry.ErrDestroyed) { // nobody can tell
-			return true, nil
+			found, err = true, nil
+		}
+		if err == nil {
+			known[rec.GetSeq()] = found
 		}
 		return found, err
-	})
+	}
 
 	return func(e *Entry) (bool, error) {
 		years, _ := strconv.Atoi(e.Item.Retention)
 		if !MayBeCode(years) || HasCorrectedTerm(e.Item) || e.Of != nil && e.Of.Scan && e.Of.termCorrected {
 			return false, nil
 		}
-		return hasCodes()
+		if e.Of != nil && e.Of.Scan { // it has the term of its item
+			return hasCodes(e.Of.Record)
+		}
+		return hasCodes(rec)
 	}
 }
 

@@ -53,11 +53,16 @@ func (l *Lists) labelsAsSubmitted(rec *registrypb.Record) error {
 		return err
 	}
 	original, err := l.Original(rec)
-	if err == nil && original.Record != nil && len(closed) == 0 {
-		closed, err = l.closedByCorrection(original.Record)
+	lineage := l.ledger.State().Lineage()
+	inherits := lineage.Inherited(rec) != 0
+	for _, part := range original.Parts() {
+		its, errPart := l.closedByCorrection(part.Record)
+		closed, err = append(closed, its...), errors.Join(err, errPart)
+		inherits = inherits || lineage.Inherited(part.Record) != 0
 	}
+	err = errors.Join(err, lineage.Err())
 
-	if err == nil && (len(closed) > 0 || rec.GetAwaitsWork() || len(registry.DestroyedItems(rec)) > 0) {
+	if err == nil && (len(closed) > 0 || inherits || rec.GetAwaitsWork() || len(registry.DestroyedItems(rec)) > 0) {
 		return fmt.Errorf("record %s: %w", rec.GetNumber(), errLabelsElsewhere)
 	}
 	return err

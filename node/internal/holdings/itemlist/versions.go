@@ -22,14 +22,12 @@ type Versions struct {
 // Versions returns those of each item of a record, in order.
 func (l *Lists) Versions(ctx context.Context, rec *registrypb.Record) (all []*Versions, _ error) {
 	err := l.EachCurrent(ctx, rec, func(c *Current) error {
-		v := &Versions{First: c.Item, Now: c.Item, Files: [][]item.File{c.Item.Files}, SourceFiles: c.Item.Files, PresentFiles: c.Description.Files}
+		v := &Versions{First: c.Item, Now: c.Item, Files: [][]item.File{c.Item.Files}, SourceFiles: c.SourceFiles(), PresentFiles: c.Description.Files}
 		for _, scan := range c.Renditions.Scans() {
 			if v.Scanned, v.LastScan = true, scan.ID.String(); scan.Replaces {
 				v.Files = append(v.Files, scan.Item.Files)
 			}
-			if v.ScannedByStaff = !scan.FromSource; scan.FromSource {
-				v.SourceFiles = scan.Item.Files
-			}
+			v.ScannedByStaff = !scan.FromSource
 		}
 		if c.Item.Correction != nil {
 			v.First = c.WithoutCorrection().Item

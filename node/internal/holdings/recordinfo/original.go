@@ -2,13 +2,15 @@ package recordinfo
 
 import (
 	"errors"
+	"slices"
 
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
-// Original says whose renditions the items of a record are: its new scans, or its conversions.
+// Original says whose renditions the items of a record are: its new scans, or its conversions. A scan belongs to the newest version of
+// its item, so those of one record can lead to several: see [Original.Parts].
 type Original struct {
 	Record *registrypb.Record // with the items, as if it were not blocked; nil for a record of no renditions
 	Scans  bool
@@ -18,7 +20,26 @@ type Original struct {
 	Files     uint64
 	Converted int // the ordinal in that record of what the centre has converted
 
-	ordinals []uint32 // of the items: one for each scan, or the one that the centre has converted
+	ordinals []uint32   // of the items: one for each scan, or the one that the centre has converted
+	parts    []Original // of scans
+}
+
+// Parts returns one for each record that has some of the items. Its ordinals are 0 for the others.
+func (o Original) Parts() []Original {
+	if o.Record == nil || len(o.parts) > 0 {
+		return o.parts
+	}
+	return []Original{o}
+}
+
+// For returns the part that has the item of a rendition.
+func (o Original) For(rendition int) Original {
+	for _, part := range o.parts {
+		if part.Ordinal(rendition) != 0 {
+			return part
+		}
+	}
+	return o
 }
 
 // Ordinal returns that of the item which a rendition belongs to, or 0 if the registry does not tell.
@@ -44,11 +65,9 @@ func (o Original) Ordinals() (all []int) {
 
 // OriginalOf reads no item list. A conversion whose sealed fields cannot be opened has no original.
 func OriginalOf(state *registry.State, keys *keyring.Keys, rec *registrypb.Record) (Original, error) {
-	if x := rec.GetScanOf(); x != nil {
-		original, err := state.BehindBlock(x.GetSeq()) // the scans have their own block, which ends first
-		return Original{Record: original, Scans: true, Files: rec.GetSeq(), ordinals: x.GetOrdinals()}, err
+	if rec.GetScanOf() != nil {
+		return originalOfScans(state, rec)
 	}
-
 	hidden, _ := keys.OpenHidden(rec.GetContent().GetSealed())
 	if hidden.Fields[keyring.SealedConverts] == "" {
 		return Original{}, nil
@@ -63,21 +82,52 @@ func OriginalOf(state *registry.State, keys *keyring.Keys, rec *registrypb.Recor
 
 	id, own := ConvertedItem(hidden.Fields[keyring.HiddenBatch])
 	o, seq := Original{ByUnit: !own, Files: source.GetSeq(), Converted: id.Ordinal}, source.GetSeq()
-	if x := source.GetScanOf(); x != nil {
-		seq, id.Ordinal = x.GetSeq(), Original{Scans: true, ordinals: x.GetOrdinals()}.Ordinal(id.Ordinal)
+	if source.GetScanOf() != nil {
+		scanned, err := originalOfScans(state, source)
+		if err != nil {
+			return Original{}, err
+		}
+		part := scanned.For(id.Ordinal)
+		seq, id.Ordinal = part.Record.GetSeq(), part.Ordinal(id.Ordinal)
 	}
 	o.ordinals = []uint32{uint32(id.Ordinal)}
 	o.Record, err = state.BehindBlock(seq)
 	return o, err
 }
 
-// LastCorrection returns the position of the newest correction that concerns a record's items, or 0. Renditions follow their originals.
-func LastCorrection(state *registry.State, keys *keyring.Keys, rec *registrypb.Record) (last uint64) {
-	for rec != nil { // each original is older
-		o, _ := OriginalOf(state, keys, rec) // without it the items cannot be read either
-		last, rec = max(last, rec.GetCorrections()), o.Record
+func originalOfScans(state *registry.State, rec *registrypb.Record) (Original, error) {
+	lineage := state.Lineage()
+	items := lineage.Scanned(registry.Version{Record: rec})
+	if err := lineage.Err(); err != nil {
+		return Original{}, err
 	}
-	return last
+
+	var parts []Original
+	for i, v := range items {
+		at := slices.IndexFunc(parts, func(part Original) bool { return part.Record.GetSeq() == v.Record.GetSeq() })
+		if at < 0 {
+			original, err := state.BehindBlock(v.Record.GetSeq()) // the scans have their own block, which ends first
+			if err != nil {
+				return Original{}, err
+			}
+			at, parts = len(parts), append(parts, Original{Record: original, Scans: true, Files: rec.GetSeq(), ordinals: make([]uint32, len(items))})
+		}
+		parts[at].ordinals[i] = uint32(v.Ordinal)
+	}
+
+	o := parts[0]
+	o.parts = parts
+	return o, nil
+}
+
+// LastCorrection returns a number that grows with each correction that concerns a record's items, and with whatever they have from
+// their other versions; 0 if there is neither. Renditions follow their originals.
+func LastCorrection(state *registry.State, keys *keyring.Keys, rec *registrypb.Record) (last uint64) {
+	o, _ := OriginalOf(state, keys, rec) // without it the items cannot be read either
+	for _, part := range o.Parts() {
+		last += LastCorrection(state, keys, part.Record)
+	}
+	return max(last, rec.GetCorrections()) + state.Lineage().Inherited(rec)
 }
 
 // InheritsLabels reports whether items of a record that is not listed yet may have stricter labels than they were submitted with.

@@ -82,13 +82,13 @@ func NotOvertaken(state *registry.State, sub *intake.Submission) error {
 
 // newestScanOf returns the position of the last record with a scan of some items, or 0.
 func newestScanOf(state *registry.State, rec *registrypb.Record, isAmong func(ordinal uint32) bool) (seq uint64, _ error) {
-	all, err := ScanRecords(state, rec)
-	for _, scans := range all {
-		if slices.ContainsFunc(scans.GetScanOf().GetOrdinals(), isAmong) {
-			seq = scans.GetSeq()
+	lineage := state.Lineage()
+	for _, scans := range lineage.Scans(rec) {
+		if slices.ContainsFunc(scans.Items, func(ordinal int) bool { return isAmong(uint32(ordinal)) }) {
+			seq = scans.Record.GetSeq()
 		}
 	}
-	return seq, err
+	return seq, lineage.Err()
 }
 
 // IsScan reports whether a batch is that of new scans.
@@ -125,40 +125,16 @@ func NotOwnScan(sub *intake.Submission, officer identity.Subject) error {
 	return nil
 }
 
-// ScanRecords returns the records with new scans of a record's items, oldest first, also those that have ended.
-func ScanRecords(state *registry.State, rec *registrypb.Record) (all []*registrypb.Record, _ error) {
-	for _, seq := range rec.GetScans() {
-		scans, err := state.RecordBySeq(seq)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, scans)
-	}
-	return all, nil
-}
-
 // EndedScans returns by ordinal the newest notice that has ended a new scan of an item. The files that this scan had replaced are in use
 // again, and they may be another person's. A purge leaves no word of whether it had replaced any.
 func EndedScans(state *registry.State, rec *registrypb.Record) (map[int]*registrypb.Notice, error) {
-	all, err := ScanRecords(state, rec)
-	newest := map[int]*registrypb.Notice{}
-	for _, scans := range all {
-		for _, ordinal := range scans.GetScanOf().GetOrdinals() {
-			if n := scans.GetEnded(); n.GetSeq() > newest[int(ordinal)].GetSeq() {
-				newest[int(ordinal)] = n
+	lineage, newest := state.Lineage(), map[int]*registrypb.Notice{}
+	for _, scans := range lineage.Scans(rec) {
+		for i, ordinal := range scans.Items {
+			if n := scans.Record.GetEnded(); ordinal != 0 && !scans.Counts(i+1) && n.GetSeq() > newest[ordinal].GetSeq() {
+				newest[ordinal] = n
 			}
 		}
 	}
-	return newest, err
-}
-
-// HeldWithScans reports a hold on a record or on one that scans link it to: items and their scans are held together.
-func HeldWithScans(state *registry.State, rec *registrypb.Record) (_ bool, err error) {
-	if x := rec.GetScanOf(); x != nil {
-		if rec, err = state.RecordBySeq(x.GetSeq()); err != nil {
-			return false, err
-		}
-	}
-	scans, err := ScanRecords(state, rec)
-	return registry.Held(rec) || slices.ContainsFunc(scans, registry.Held), err
+	return newest, lineage.Err()
 }

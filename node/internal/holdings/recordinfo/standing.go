@@ -23,13 +23,18 @@ const (
 	Disposed       Reason = "destroyed" // after an appraisal
 	Expired        Reason = "expired"   // by the retention rule of its series
 	ItemsDestroyed Reason = "items_destroyed"
+
+	// Of an item that is in force all the same:
+	Continued Reason = "continued" // by a later version with the same files
+	Rescanned Reason = "rescanned" // a new scan has replaced its files
+	ScanAdded Reason = "scan_added"
 )
 
 // Change is one thing that has happened to a record.
 type Change struct {
 	Reason   Reason
 	AtMillis int64
-	Detail   string // the number of the amendment, or how many items
+	Detail   string // the number of the amendment, the ID of a version or a scan, or how many items
 }
 
 // Standing is what has happened to a record, the decisive change first. The public page, signed reports, papers and offline sets all take a
@@ -74,6 +79,9 @@ func StandingOf(rec *registrypb.Record) Standing {
 // ItemStanding returns the standing of one item of a record.
 func ItemStanding(rec *registrypb.Record, ordinal int) Standing {
 	s := ofWhole(rec)
+	if registry.ItemLeftOut(rec, ordinal) {
+		s = slices.DeleteFunc(s, func(c Change) bool { return c.Reason == Amended || c.Reason == Cancelled })
+	}
 	if at := registry.ItemDestroyedAt(rec, ordinal); at != 0 {
 		s = append(slices.DeleteFunc(s, func(c Change) bool { return c.Reason == Disposed }), Change{Reason: Disposed, AtMillis: at})
 	}
@@ -94,8 +102,7 @@ func (s Standing) has(reasons ...Reason) bool {
 
 // InForce reports whether the registration counts. It does without some of its items.
 func (s Standing) InForce() bool {
-	reason := s.Decisive().Reason
-	return reason == InForce || reason == ItemsDestroyed
+	return slices.Contains([]Reason{InForce, ItemsDestroyed, Continued, Rescanned, ScanAdded}, s.Decisive().Reason)
 }
 
 // Withheld reports whether the public gets no answer, and nobody a signed report.

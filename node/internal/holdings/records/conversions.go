@@ -82,8 +82,12 @@ func (s *Service) ConversionsOf(ctx context.Context, rec *registrypb.Record) (al
 
 // ConversionRecords returns the conversions of a record and of its new scans.
 func (s *Service) ConversionRecords(ctx context.Context, rec *registrypb.Record) (all []*registrypb.Record, _ error) {
-	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
-	if err != nil {
+	lineage := s.c.Ledger.State().Lineage()
+	var scans []*registrypb.Record
+	for _, x := range lineage.Scans(rec) {
+		scans = append(scans, x.Record)
+	}
+	if err := lineage.Err(); err != nil {
 		return nil, err
 	}
 

@@ -118,7 +118,7 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 		}
 	}
 	v.Undisclosed = v.GetFiles() == 0 // a record has a file
-	v.Lost = s.c.Losses.Of(rec)
+	v.Lost, v.Held = s.c.Losses.Of(rec), state.Lineage().Held(registry.Version{Record: rec})
 	if owner, err := state.Member(state.CentreOf(rec.GetAuthority())); err == nil && !v.GetLost() {
 		v.Copies = append(v.Copies, &nodepb.Copy{
 			Centre: owner.GetCode(), ServerId: registry.MemberID(owner), Owner: true, VerifiedAtMillis: rec.GetRegisteredAtMillis(), Domain: owner.GetDomain(),

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/storage"
@@ -172,18 +173,18 @@ func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withhel
 			withheld[ordinal] = true
 		}
 	}
-	if x := rec.GetScanOf(); x != nil {
-		return withheld, s.withholdScans(ctx, x, withheld)
+	o, err := s.cfg.Lists.Original(rec)
+	switch {
+	case err != nil || o.Record == nil:
+		return withheld, err
+	case o.Scans:
+		return withheld, s.withholdScans(ctx, rec, withheld)
 	}
-	return withheld, s.withholdConversions(ctx, rec, withheld)
+	return withheld, s.withholdConversions(ctx, o, withheld)
 }
 
 // withholdConversions withholds a whole conversion with the item or scan that it was made from. A unit's may be of any item.
-func (s *Service) withholdConversions(ctx context.Context, rec *registrypb.Record, withheld Withheld) error {
-	o, err := s.cfg.Lists.Original(rec)
-	if err != nil || o.Record == nil {
-		return err
-	}
+func (s *Service) withholdConversions(ctx context.Context, o recordinfo.Original, withheld Withheld) error {
 	source, err := s.cfg.Ledger.State().RecordBySeq(o.Files)
 	if err != nil {
 		return err
@@ -197,29 +198,31 @@ func (s *Service) withholdConversions(ctx context.Context, rec *registrypb.Recor
 }
 
 // withholdScans adds the scans whose items are withheld or blocked.
-func (s *Service) withholdScans(ctx context.Context, x *registrypb.ScanOf, withheld Withheld) error {
-	original, err := s.cfg.Ledger.State().RecordBySeq(x.GetSeq())
-	if err != nil {
-		return err
-	}
-
-	its, err := s.Withheld(ctx, original)
-	for i, ordinal := range x.GetOrdinals() {
-		if its.Has(int(ordinal)) || original.GetBlockedAtMillis() != 0 {
+func (s *Service) withholdScans(ctx context.Context, scans *registrypb.Record, withheld Withheld) error {
+	lineage, known := s.cfg.Ledger.State().Lineage(), map[uint64]Withheld{}
+	for i, v := range lineage.Scanned(registry.Version{Record: scans}) {
+		its, read := known[v.Record.GetSeq()]
+		if !read {
+			var err error
+			if its, err = s.Withheld(ctx, v.Record); err != nil {
+				return err
+			}
+			known[v.Record.GetSeq()] = its
+		}
+		if its.Has(v.Ordinal) || registry.Blocked(v.Record) {
 			withheld[i+1] = true
 		}
 	}
-	return err
+	return lineage.Err()
 }
 
 // listsScan reports whether the item of a new scan is known to be in force and not withheld. The index knows that only of the item itself.
 func (s *Service) listsScan(ctx context.Context, scans *registrypb.Record, ordinal int) bool {
-	x, withheld := scans.GetScanOf(), Withheld{}
-	original, err := s.cfg.Ledger.State().RecordBySeq(x.GetSeq())
-	if err != nil || ordinal > len(x.GetOrdinals()) || s.withholdScans(ctx, x, withheld) != nil {
+	withheld := Withheld{}
+	if s.withholdScans(ctx, scans, withheld) != nil || withheld.Has(ordinal) {
 		return false
 	}
-	return !withheld.Has(ordinal) && registry.ItemInForce(original, int(x.GetOrdinals()[ordinal-1]))
+	return slices.ContainsFunc(s.cfg.Ledger.State().Lineage().Scanned(registry.Version{Record: scans, Ordinal: ordinal}), registry.Version.InForce)
 }
 
 // ask withholds an item for the marks on some pages of its file, unless an officer has cleared them.

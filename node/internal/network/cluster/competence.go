@@ -66,6 +66,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.PutGuardStep.GetBy()
 	case *registrypb.Command_KeepWork:
 		code = k.KeepWork.GetAuthority()
+	case *registrypb.Command_LinkItems:
+		code = k.LinkItems.GetAuthority()
 	case *registrypb.Command_FinishWork:
 		code = k.FinishWork.GetAuthority()
 	case *registrypb.Command_BlockRecord:

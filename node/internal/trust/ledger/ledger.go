@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -105,6 +106,11 @@ func (l *Ledger) Propose(ctx context.Context, commands ...*registrypb.Command) (
 
 // propose is [Ledger.Propose] ahead of the restrictions that wait.
 func (l *Ledger) propose(ctx context.Context, commands ...*registrypb.Command) ([]*nodepb.Outcome, error) {
+	commands = slices.Clone(commands)
+	for i, c := range commands {
+		commands[i] = l.withoutWaiting(c)
+	}
+
 	var all []*nodepb.Outcome
 	var last uint64
 	for len(commands) > 0 {

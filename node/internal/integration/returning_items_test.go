@@ -9,9 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/fixture"
@@ -81,7 +79,7 @@ func wantWork(t *testing.T, c *servicetest.Centre, rec *registrypb.Record, want 
 		if x.Item.TradeSecret {
 			text += " secret"
 		}
-		if registry.ItemsKeptUntil(rec, uint32(x.ID.Ordinal)) == registry.KeptForEver {
+		if x.AppraisedUntil() == registry.KeptForEver {
 			text += " appraised"
 		}
 		for _, f := range x.Description.Files {
@@ -95,17 +93,13 @@ func wantWork(t *testing.T, c *servicetest.Centre, rec *registrypb.Record, want 
 	}
 }
 
-func (h *holdings) wantCarried(want ...string) {
+func (h *holdings) wantNewest(want ...string) {
 	h.t.Helper()
-	fixture.Until(h.t, "the work is carried over", func() bool {
-		must(h.t, h.CarryOver.FinishAll(h.ctx))
-		return !h.newest().GetAwaitsWork()
-	})
 	h.awaitLists()
 	wantWork(h.t, h.Centre, h.newest(), want...)
 }
 
-// runUntilRegistered ends the run before any work is carried over, as a power cut would.
+// runUntilRegistered ends the run right after the registration, as a power cut would.
 func (h *holdings) runUntilRegistered() {
 	h.failAudit.Store(true)
 	if err := h.imports.RunAll(h.ctx); err == nil || !strings.Contains(err.Error(), "killed") {
@@ -124,22 +118,22 @@ func TestWorkOutlivesACancelledImport(t *testing.T) {
 	h.start()
 	h.runUntilRegistered()
 
-	wantWork(t, h.Centre, h.newest(), "题名1号 30 001.txt", "题名2号 30 secret 001.txt", "题名3号 30 appraised 001.txt")
-	if _, err := disposal.Decide(0, servicetest.ItemID(h.newest(), 2)); !errors.Is(err, registry.ErrHeld) {
-		t.Errorf("a verdict to destroy an item that awaits its corrected term: %v", err)
+	h.wantNewest("布防方案 30 布防图.txt", secondWorkedOn, thirdWorkedOn)
+	if _, err := disposal.Decide(0, servicetest.ItemID(h.newest(), 2)); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("a verdict to destroy an item whose earlier version was corrected to 永久: %v", err)
 	}
 
-	// Cancelled before it has got anything, it still passes all on. A title that is new in the source stays.
+	// Cancelled again, it passes all on. Staff's title stays, although the source has another now.
 	must(t, errorOf(disposal.Server.Hold(h.ctx, &nodepb.HoldRecordRequest{Number: h.newest().GetNumber(), Reason: "诉讼"})))
 	h.row(1, "目录新题名", "无")
 	h.changeTerms()
 	h.cancel(false)
 	h.start()
 	h.runUntilRegistered()
-	if !registry.Held(h.newest()) {
+	if !h.Ledger.State().Lineage().Held(registry.Version{Record: h.newest()}) {
 		t.Error("the new record is registered without its hold")
 	}
-	h.wantCarried("目录新题名 30 布防图.txt", secondWorkedOn, thirdWorkedOn)
+	h.wantNewest("布防方案 30 布防图.txt", secondWorkedOn, thirdWorkedOn)
 	h.run()
 	h.plan(h.id)
 	h.wantAgreement()
@@ -151,9 +145,10 @@ func TestWorkOutlivesACancelledImport(t *testing.T) {
 	h.changeTerms()
 	h.cancel(false)
 	h.again()
-	h.wantCarried("目录新题名 30 布防图.txt", "题名2号 permanent 001.txt", thirdWorkedOn)
-	if rec := h.newest(); len(rec.GetHolds()) != 1 || len(rec.GetScans()) != 3 {
-		t.Errorf("it has %d holds and the scans %v; want each once", len(rec.GetHolds()), rec.GetScans())
+	h.wantNewest("布防方案 30 布防图.txt", "题名2号 permanent 001.txt", thirdWorkedOn)
+	lineage := h.Ledger.State().Lineage()
+	if holds, scans := lineage.Holds(registry.Version{Record: h.newest()}), lineage.Scans(h.newest()); len(holds) != 1 || len(scans) != 4 {
+		t.Errorf("it has %d holds and %d records of scans; want each once", len(holds), len(scans))
 	}
 }
 
@@ -207,10 +202,8 @@ func (p purging) wantLeft(want string) {
 	}
 	spared := slices.DeleteFunc(slices.Clone(p.rec.GetScans()), func(seq uint64) bool {
 		scans, err := p.Ledger.State().RecordBySeq(seq)
-		if err != nil || !registry.Blocked(scans) {
-			p.t.Errorf("the scans at %d are not blocked: %v", seq, err)
-		}
-		return scans.GetPurgedAtMillis() != 0
+		must(p.t, err)
+		return scans.GetPurgedAtMillis() != 0 || !registry.Blocked(scans)
 	})
 	if got := fmt.Sprint(ordinals, len(spared)); got != want {
 		p.t.Errorf("left are the items and scans %s; want %s", got, want)
@@ -249,15 +242,15 @@ func TestWorkOnOtherItemsOutlivesAPurge(t *testing.T) {
 	h.letIn(importplan.KindAfterDeletion, 3)
 	h.start()
 	h.run()
-	h.wantCarried(secondWorkedOn)
-	p.wantLeft("[3] 3")
+	h.wantNewest(secondWorkedOn)
+	p.wantLeft("[2 3] 3")
 
 	h.letIn(importplan.KindAfterDeletion, 4)
 	h.run()
-	h.wantCarried(thirdWorkedOn)
-	p.wantLeft("[] 0")
-	if own := h.Sound(t); !servicetest.Has(own, "漏页") || servicetest.Has(own, "别人的") {
-		t.Error("want the copied scans stored, and not the replaced one")
+	p.wantLeft("[2 3] 0")
+	h.wantNewest(thirdWorkedOn)
+	if !servicetest.Has(h.Sound(t), "漏页") {
+		t.Error("the added page is not stored any more")
 	}
 }
 
@@ -287,9 +280,7 @@ func TestWorkReturnsWithTheAmendmentOfAPurgedRecord(t *testing.T) {
 	files := map[string]string{"目录.csv": "档号,题名,日期,保管期限\nB,会议通知,19900305,10年\nC,会议通知,19900305,10年\n", "B.txt": "重扫", "C.txt": "另一件"}
 	again := c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: rec.GetNumber()}, files)
 	c.ListItems(t)
-	must(t, c.CarryOver.FinishAll(t.Context()))
 	wantWork(t, c.Centre, again, "开会通知 10 secret appraised B.txt", "会议通知 10 C.txt")
-	p.wantLeft("[] 0")
 }
 
 func TestAUnitsConversionIsBlockedUntilOfficersDecide(t *testing.T) {
@@ -318,28 +309,4 @@ func TestAUnitsConversionIsBlockedUntilOfficersDecide(t *testing.T) {
 	wantStates("approved blocked blocked")
 	must(t, chain[1].approve(false))
 	wantStates("approved approved blocked")
-}
-
-func TestACopiedScanWithAFindingWaitsForARegistrar(t *testing.T) {
-	fixture.Slow(t)
-	t.Parallel()
-	h := importedHoldings(t, 1)
-	h.scanNewest(false, "存疑")
-	h.scanNewest(false, "漏页")
-	doubtful := exclusion.Item{Reason: registrypb.Exclusion_CONFIRMED, Files: []digest.Digest{digest.Of([]byte("存疑"))}}
-	must(t, h.Exclusions.Exclude(h.ctx, doubtful))
-	h.cancel(false)
-	h.again()
-	h.awaitLists()
-
-	must(t, h.CarryOver.FinishAll(h.ctx))
-	waiting := h.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected}})
-	if len(waiting) != 1 || len(h.newest().GetScans()) > 0 {
-		t.Fatalf("%d scans wait, and %v are registered; want the first to hold up the second", len(waiting), h.newest().GetScans())
-	}
-	must(t, h.Pipeline.Decide(waiting[0].ID, "return", h.Officer("deputy"), []string{"涉密"}))
-	h.wantCarried("题名1号 permanent 001.txt 漏页.txt")
-	if all := h.Alarms.Incidents(); len(all) != 1 || !strings.Contains(all[0].Text, "not carried over") {
-		t.Errorf("the alarms are %v; want one for the returned scan", all)
-	}
 }

@@ -1,0 +1,123 @@
+package preservation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/rpc"
+	"dengbei/node/status/message"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// All versions of an item have its longest term, and none is destroyed while a later one takes something from it.
+
+// lastVersionEnd returns the latest end that an appraisal has given to any version of a record's items, or that one has in a later record.
+func (s *Service) lastVersionEnd(ctx context.Context, rec *registrypb.Record) (termEnd, error) {
+	lineage := s.ledger.State().Lineage()
+	last := givenEnd(registry.ItemsKeptUntil(rec))
+	if len(lineage.Related(rec)) == 0 {
+		return last, lineage.Err()
+	}
+	last = max(last, givenEnd(lineage.KeptUntil(registry.Version{Record: rec})))
+	if len(rec.GetContinuedBy()) == 0 || storage.NotDestroyed(rec) != nil {
+		return last, lineage.Err()
+	}
+
+	ends, err := s.laterEnds(ctx, rec)
+	for _, end := range ends {
+		last = max(last, end)
+	}
+	return last, errors.Join(err, lineage.Err())
+}
+
+// laterEnds returns by ordinal the ends of the terms that a record's items have in their next versions. A version that states no term
+// has the earlier one's.
+func (s *Service) laterEnds(ctx context.Context, rec *registrypb.Record) (map[int]termEnd, error) {
+	ends, lists := map[int]termEnd{}, map[uint64]keptItems{}
+	for _, link := range rec.GetContinuedBy() {
+		later, err := s.ledger.State().BehindBlock(link.GetOther())
+		if err != nil {
+			return nil, err
+		}
+		if storage.NotDestroyed(later) != nil {
+			continue
+		}
+
+		if _, read := lists[later.GetSeq()]; !read {
+			if lists[later.GetSeq()], err = s.itemsOf(ctx, later); err != nil {
+				return nil, fmt.Errorf("terms of the later versions in record %s: %w", later.GetNumber(), err)
+			}
+		}
+		for i := range int(link.GetCount()) {
+			items, at := lists[later.GetSeq()], int(link.GetOtherFirst())+i-1
+			if at < len(items) && items[at].end != unknownEnd && !items[at].destroyed {
+				ends[int(link.GetFirst())+i] = items[at].end
+			}
+		}
+	}
+	return ends, nil
+}
+
+// keepAsLater gives a record's items at least the terms of their later versions.
+func (s *Service) keepAsLater(ctx context.Context, rec *registrypb.Record, items keptItems) error {
+	ends, err := s.laterEnds(ctx, rec)
+	for i := range items {
+		items[i].least, items[i].end = max(items[i].least, ends[i+1]), max(items[i].end, ends[i+1])
+	}
+	return err
+}
+
+// checkVersions refuses to destroy an earlier version without a later one that takes its description or its term from it.
+func (s *Service) checkVersions(doomed []*registrypb.AppraisedItems) error {
+	lineage := s.ledger.State().Lineage()
+	inherits := map[uint64]bool{}
+	for _, x := range doomed {
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		if err != nil {
+			return err
+		}
+
+		for _, v := range continuedOf(rec, x) {
+			for _, later := range lineage.Later(v) {
+				seq := later.Record.GetSeq()
+				if _, known := inherits[seq]; !known {
+					inherits[seq] = lineage.Inherited(later.Record) != 0
+				}
+				if inherits[seq] && hasContent(later) && !isAmong(doomed, later) {
+					return message.New("item_disposal.later_stays", "item", nameOf(v), "later", nameOf(later)).Wrap(rpc.ErrState)
+				}
+			}
+		}
+	}
+	return lineage.Err()
+}
+
+// continuedOf returns those of a record's items under a verdict that have later versions.
+func continuedOf(rec *registrypb.Record, x *registrypb.AppraisedItems) (all []registry.Version) {
+	for _, link := range rec.GetContinuedBy() {
+		for i := range link.GetCount() {
+			v := registry.Version{Record: rec, Ordinal: int(link.GetFirst() + i)}
+			if isAmong([]*registrypb.AppraisedItems{x}, v) && hasContent(v) {
+				all = append(all, v)
+			}
+		}
+	}
+	return all
+}
+
+func hasContent(v registry.Version) bool {
+	return v.Record.GetPurgedAtMillis() == 0 && v.Record.GetDestroyedAtMillis() == 0 && registry.ItemDestroyedAt(v.Record, v.Ordinal) == 0
+}
+
+// doomed returns what an order destroys.
+func (d *Destruction) doomed() []*registrypb.AppraisedItems {
+	all := slices.Clone(d.Items)
+	for _, rec := range d.Records {
+		all = append(all, &registrypb.AppraisedItems{Seq: rec.GetSeq()})
+	}
+	return all
+}

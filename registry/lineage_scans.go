@@ -1,0 +1,79 @@
+package registry
+
+import (
+	"cmp"
+	"slices"
+
+	"dengbei/registry/registrypb"
+)
+
+// Scans is a record of new scans, as the record of their items sees it.
+type Scans struct {
+	Record *registrypb.Record
+	Items  []int // for each scan the ordinal of its item; 0 if that is not in this record
+	Own    bool  // they were made for this version of the items
+}
+
+// Counts reports whether the scan at a place, from 1, is neither cancelled nor destroyed. It may be blocked.
+func (s Scans) Counts(place int) bool {
+	kept := s.Record.GetEnded() == nil || ItemLeftOut(s.Record, place)
+	return kept && s.Record.GetDestroyedAtMillis() == 0 && ItemDestroyedAt(s.Record, place) == 0
+}
+
+// Scans returns the records with new scans of a record's items or of their earlier versions, oldest first, also those that have ended.
+func (l *Lineage) Scans(r *registrypb.Record) (all []Scans) {
+	if known, ok := l.scans[r.GetSeq()]; ok {
+		return known
+	}
+
+	for _, earlier := range append(l.Earlier(Version{Record: r}), Version{Record: r}) {
+		for _, seq := range earlier.Record.GetScans() {
+			s := Scans{Record: l.record(seq), Own: earlier.Record == r}
+			for _, ordinal := range s.Record.GetScanOf().GetOrdinals() {
+				s.Items = append(s.Items, l.scannedIn(r, Version{Record: earlier.Record, Ordinal: int(ordinal)}))
+			}
+			if slices.ContainsFunc(s.Items, func(ordinal int) bool { return ordinal != 0 }) {
+				all = append(all, s)
+			}
+		}
+	}
+
+	slices.SortFunc(all, func(a, b Scans) int { return cmp.Compare(a.Record.GetSeq(), b.Record.GetSeq()) })
+	l.scans[r.GetSeq()] = slices.Clip(all)
+	return l.scans[r.GetSeq()]
+}
+
+// withScans returns a version, and the later ones that its scans pass to.
+func (l *Lineage) withScans(v Version) []Version {
+	all := []Version{v}
+	for _, later := range l.Later(v) {
+		if later.Guessed || later.Link.GetCopied() {
+			break
+		}
+		all = append(all, later)
+	}
+	return all
+}
+
+// scannedIn returns the ordinal of the item in a record that has the scans of a version, or 0.
+func (l *Lineage) scannedIn(r *registrypb.Record, v Version) int {
+	for _, x := range l.withScans(v) {
+		if x.Record.GetSeq() == r.GetSeq() {
+			return x.Ordinal
+		}
+	}
+	return 0
+}
+
+// Scanned returns the version that a scan belongs to now, or one for each scan of its record.
+func (l *Lineage) Scanned(scan Version) (all []Version) {
+	x := scan.Record.GetScanOf()
+	for i, ordinal := range x.GetOrdinals() {
+		if scan.Ordinal == 0 || scan.Ordinal == i+1 {
+			versions := l.withScans(Version{Record: l.record(x.GetSeq()), Ordinal: int(ordinal)})
+			last := versions[len(versions)-1]
+			all = append(all, Version{Record: last.Record, Ordinal: last.Ordinal})
+		}
+	}
+	return all
+}
