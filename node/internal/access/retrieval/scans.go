@@ -133,7 +133,7 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 			if part == e {
 				own = append(own, e)
 			} else if !slices.ContainsFunc(items, func(named *itemlist.Current) bool { return named.ID == part.ID }) {
-				scans = append(scans, part)
+				scans = append(scans, part.ScanOf(e))
 			}
 		}
 	}

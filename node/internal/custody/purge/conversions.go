@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
@@ -18,10 +19,11 @@ import (
 // What the centre has converted from a record has that record's titles and content, and nothing else. So every step of a purge is taken for
 // these conversions too, and for new scans of its items. Each has a purge of its own, whose ID follows from that of the original.
 // A unit's conversion may have other content, so it is only blocked with its original, and officers decide on its purge. The same
-// goes for a cancelled import of the same items.
+// goes for a cancelled import of the same items, and for a record with other versions of them.
 
-// blockConversions blocks those of a record that is blocked, and so gets no further ones. It may be repeated.
-func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) error {
+// blockConversions blocks those of a record that is blocked, and so gets no further ones. It may be repeated. versions are further
+// records to block with it.
+func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record, versions ...*registrypb.Record) error {
 	_, p, err := s.find(ctx, rec.GetNumber())
 	if err != nil {
 		return err
@@ -33,10 +35,15 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 	}
 
 	var blocks []registry.Restriction
-	for _, other := range derived {
+	isVersion := func(r *registrypb.Record) bool {
+		return slices.ContainsFunc(versions, func(v *registrypb.Record) bool { return v.GetSeq() == r.GetSeq() })
+	}
+	for _, other := range slices.Concat(slices.DeleteFunc(derived, isVersion), versions) {
 		reason := fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber())
 		if other.GetScanOf() != nil {
 			reason = fmt.Sprintf("原件 %s 的新扫描件 (new scans of %[1]s)", rec.GetNumber())
+		} else if isVersion(other) {
+			reason = fmt.Sprintf("含 %s 中的件的其他版本 (other versions of items of %[1]s)", rec.GetNumber())
 		} else if other.GetSeq() < rec.GetSeq() {
 			reason = fmt.Sprintf("%s 的原登记 (cancelled registration of items of %[1]s)", rec.GetNumber())
 		}
@@ -58,6 +65,48 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		}
 	}
 	return err
+}
+
+// blockRelatives is [Service.blockConversions] with the other versions of a record's classified items, or of all its items if none is
+// named. A version that came after the block was inspected against it.
+func (s *Service) blockRelatives(ctx context.Context, rec *registrypb.Record) error {
+	rec, p, err := s.find(ctx, rec.GetNumber())
+	if err != nil {
+		return err
+	}
+
+	state := s.c.Ledger.State()
+	lineage := state.Lineage()
+	classified := []registry.Version{{Record: rec}}
+	if registry.KeepsWork(p) {
+		classified = nil
+		for _, ordinal := range p.GetClassified() {
+			classified = append(classified, registry.Version{Record: rec, Ordinal: int(ordinal)})
+		}
+	}
+
+	found := map[uint64]*registrypb.Record{}
+	for _, v := range classified {
+		for _, other := range lineage.All(v) {
+			r := other.Record
+			isSince := r.GetSeq() > rec.GetSeq() && r.GetRegisteredAtMillis() > rec.GetBlockedAtMillis()
+			if storage.NotDestroyed(r) == nil && !isSince && state.Keeps(s.c.Node.Centre, r) && !s.wasUnblocked(r, p) {
+				found[r.GetSeq()] = r
+			}
+		}
+	}
+
+	var versions []*registrypb.Record
+	for _, seq := range slices.Sorted(maps.Keys(found)) {
+		versions = append(versions, found[seq])
+	}
+	return errors.Join(lineage.Err(), s.blockConversions(ctx, rec, versions...))
+}
+
+// wasUnblocked reports whether officers have ended the block that a record got with an original's.
+func (s *Service) wasUnblocked(rec *registrypb.Record, original *registrypb.Purge) bool {
+	own, _ := s.c.Ledger.State().Purge(rec.GetSeq()) // in doubt it is blocked
+	return own.GetUnblocking() != nil && bytes.Equal(own.GetBlock().GetId(), derivedBlockID(original, rec.GetSeq()))
 }
 
 // derivedFrom returns a record's new scans, conversions and cancelled imports, as far as they are not blocked yet.
@@ -105,7 +154,7 @@ func (s *Service) cancelledImports(ctx context.Context, seq uint64) (all []*regi
 type derivedBlock struct {
 	purge    *registrypb.Purge
 	record   *registrypb.Record
-	separate bool // it takes an approval of its own: a unit's conversion, a cancelled import, or scans that another record has too
+	separate bool // it takes an approval of its own: a unit's conversion, another registration of the items, or scans that another record has too
 }
 
 func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _ error) {

@@ -113,7 +113,7 @@ func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *regis
 // more. Both happen under the approval of their original's purge.
 func (s *Service) releaseScans(ctx context.Context) error {
 	state := s.c.Ledger.State()
-	_, err := s.released.Get(state, registry.PurgesRevision, strconv.FormatUint(state.Size(), 10), func() (struct{}, error) {
+	_, err := s.released.Get(state, registry.PurgesRevision, strconv.FormatUint(state.Applied(), 10), func() (struct{}, error) {
 		purges, err := state.Purges()
 		for _, p := range purges {
 			if len(p.GetClassified()) == 0 || p.GetPurgedAtMillis() == 0 || state.CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {

@@ -125,7 +125,7 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 	if err := s.c.Ledger.Restrict(ctx, restrictionOf(rec, c)); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.blockConversions(ctx, rec), s.nameItems(ctx, rec.GetNumber(), req.GetItems())); err != nil {
+	if err := errors.Join(s.nameItems(ctx, rec.GetNumber(), req.GetItems()), s.blockRelatives(ctx, rec)); err != nil {
 		return nil, err
 	}
 	return s.Show(ctx, &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
@@ -185,7 +185,7 @@ func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*
 	if err := s.keepWork(ctx, rec, p, req); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.blockConversions(ctx, rec), s.decideConversions(ctx, p, by, "")); err != nil { // the block may have been cut short
+	if err := errors.Join(s.blockRelatives(ctx, rec), s.decideConversions(ctx, p, by, "")); err != nil { // the block may have been cut short
 		return nil, err
 	}
 	return s.propose(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})

@@ -172,6 +172,12 @@ func (x *Index) note(w *writer, s span) error {
 		if err := w.end(r); err != nil {
 			return err
 		}
+		if r.GetEnded().GetKind() != uint32(tlog.LeafDestruction) {
+			continue
+		}
+		if err := x.forgetInherited(w, r.GetSeq()); err != nil {
+			return err
+		}
 	}
 	if err := errors.Join(w.noteCorrections(s), x.refreshVersions(w, s.changedRecords())); err != nil {
 		return err
@@ -209,7 +215,7 @@ func (x *Index) Destroy(ctx context.Context, seq uint64) error {
 		if err := w.tx.QueryRow("SELECT EXISTS (SELECT 1 FROM record WHERE seq = ? AND destroyed != 1)", seq).Scan(&known); err != nil || !known {
 			return err
 		}
-		return w.destroy(seq)
+		return errors.Join(w.destroy(seq), x.forgetInherited(w, seq))
 	})
 }
 

@@ -36,6 +36,14 @@ func (e *Entry) IsRendition() bool {
 	return e.Of != nil && (e.Of.Scan || e.Of.Ordinal != 0 && registry.ItemInForce(e.Of.Record, e.Of.Ordinal))
 }
 
+// ScanOf returns a scan as that of one version of its item. By itself it belongs to the newest.
+func (e *Entry) ScanOf(version *Entry) *Entry {
+	scan, link := *e, *e.Of
+	link.Record, link.Ordinal = version.Record, version.ID.Ordinal
+	scan.Of = &link
+	return &scan
+}
+
 // Original is [recordinfo.OriginalOf] at this centre.
 func (l *Lists) Original(rec *registrypb.Record) (recordinfo.Original, error) {
 	return recordinfo.OriginalOf(l.ledger.State(), l.keys, rec)
@@ -89,7 +97,9 @@ func (l *Lists) readOriginal(ctx context.Context, original recordinfo.Original) 
 	}
 
 	// Nobody knows any more how far these were closed.
-	if o.Scans && o.Record.GetPurgedAtMillis() != 0 { // they are in use for a neighbour that has come in again
+	hasOtherLabels := len(o.Record.GetContinues()) > 0 // than the scans were registered with
+	servesNeighbour := o.Record.GetPurgedAtMillis() != 0
+	if o.Scans && (hasOtherLabels || servesNeighbour) {
 		closed = o.Ordinals()
 	}
 	clear(o.items)
