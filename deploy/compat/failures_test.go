@@ -30,6 +30,8 @@ func TestReopenAfterFailure(t *testing.T) {
 		{kind{"0.5", "break-ins", (*storedNetwork).breakIns}, cityAndDistrict},
 		{kind{"0.6", "restrictions without a quorum", (*storedNetwork).pendingRestrictions}, cityAndDistrict},
 		{kind{"0.6", "carried work", (*storedNetwork).carriedWork}, loneCity},
+		{kind{"0.6", "amended work", (*storedNetwork).amendedWork}, loneCity},
+		{kind{"0.6", "an unfinished carry-over", (*storedNetwork).unfinishedCarryOver}, loneCity},
 		{kind{"0.6", "acknowledged shortfall", (*storedNetwork).acknowledgedShortfall}, cityAndDistrict},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
