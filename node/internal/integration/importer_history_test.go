@@ -186,7 +186,10 @@ func TestTwoOfficersTakeAnImportBack(t *testing.T) {
 	h.want("done 5/0/1/0 classified:7")
 	h.wantOnce(1, 1, 2, 2, 3, 3, 4, 4, 5, 5) // nothing is deleted
 	second := h.inForce()
-	if len(second) != 2 || registry.Held(second[0]) == registry.Held(second[1]) || !registry.Held(h.records()[slices.Index(first, held)]) {
+	isHeld := func(rec *registrypb.Record) bool {
+		return h.Ledger.State().Lineage().Held(registry.Version{Record: rec})
+	}
+	if len(second) != 2 || isHeld(second[0]) == isHeld(second[1]) || !registry.Held(h.records()[slices.Index(first, held)]) {
 		t.Fatalf("in force are %d records; want two, of which one is held like the cancelled one", len(second))
 	}
 
@@ -198,7 +201,7 @@ func TestTwoOfficersTakeAnImportBack(t *testing.T) {
 	h.want("planned 2/3/1/0 classified:7")
 	h.start()
 	h.run()
-	if now := h.inForce(); len(now) != 2 || len(now[1].GetHolds()) != 1 {
+	if now := h.inForce(); len(now) != 2 || len(h.Ledger.State().Lineage().Holds(registry.Version{Record: now[1]})) != 1 {
 		t.Errorf("in force are %d records; want two, the newer with one hold", len(now))
 	}
 }

@@ -132,6 +132,7 @@ func TestDestroyedItemReturnsOnlyWithTwoOfficers(t *testing.T) {
 
 			id := f.submit()
 			f.wantFindings(id, fournature.CodeItemDestroyed, destroyed)
+			must(t, errorOf(amendment.Server{Service: f.Amendments}.Compare(f.staff, &nodepb.CompareAmendmentRequest{Id: id.Hex()})))
 			pass := func(officer string) error { return f.Pipeline.Confirm(id, "1-8", "pass", f.Officer(officer), "误销") }
 			wantErrors(t, []refusal{
 				{"an acceptance without an answer", f.accept(id, true), rpc.ErrState},

@@ -226,8 +226,11 @@ func TestEveryAnswerGivesTheSameState(t *testing.T) {
 	}
 }
 
-// ofFirstItem returns the reasons of a record's first item, which is the one that is destroyed alone.
+// ofFirstItem returns the reasons of a record's first item, which is the one that is destroyed alone. The amendment leaves it out.
 func (tt standingCase) ofFirstItem() []string {
+	if tt.has("amended") {
+		return nil
+	}
 	if tt.has("items_destroyed") {
 		return []string{"destroyed"}
 	}
@@ -259,7 +262,8 @@ func (v *vault) wantPublicPage(tt standingCase) {
 			}
 			wantReasons(t, what, page, ask.reasons...)
 			inForce := len(ask.reasons) == 0 || ask.reasons[0] == "items_destroyed"
-			if green := tone == "good" || tone == "yes"; status != http.StatusOK || green != (inForce && file != "an altered") {
+			wrongFile := file == "an altered" || file == "its" && tt.has("items_destroyed")
+			if green := tone == "good" || tone == "yes"; status != http.StatusOK || green != (inForce && !wrongFile) {
 				t.Errorf("%s: status %d, and the headline %q is %s", what, status, headline, tone)
 			}
 			if inForce && sum != "" && ask.fields != nil && !strings.HasPrefix(headline, "所选文件") {
@@ -301,8 +305,21 @@ func (v *vault) wantReports(tt standingCase) {
 		if r.Answer() != certificate.Unknown || len(r.Records) > 0 {
 			t.Errorf("the report on its file is %s; want it unknown", servicetest.Found(r))
 		}
-	} else if len(r.Records) != 1 || r.Records[0].Standing != tt.reported {
-		t.Errorf("the report on its file names %+v; want it %s", r.Records, tt.reported)
+		return
+	}
+
+	want := []string{x.GetNumber(), string(tt.reported)}
+	if tt.has("amended") {
+		want = append(want, servicetest.ItemID(x.Record, 1), string(certificate.InForce))
+	} else if tt.has("items_destroyed") {
+		want = append(want, servicetest.ItemID(x.Record, 1), string(certificate.Destroyed))
+	}
+	var got []string
+	for _, named := range r.Records {
+		got = append(got, named.Number, string(named.Standing))
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the report on its file names %v; want %v", got, want)
 	}
 }
 

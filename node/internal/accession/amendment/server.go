@@ -75,7 +75,7 @@ func (s *Service) amendedBySubmission(ctx context.Context, id digest.Digest) (al
 	}
 	// Nothing is parsed or quoted before the inspection has passed it: it may be classified.
 	waits := slices.Contains([]intake.Phase{intake.Inspected, intake.Accepted, intake.Snapshotted}, state.Phase)
-	if !waits || state.Inspection == string(fournature.Fail) || state.Inspection == string(fournature.Pending) {
+	if !waits || state.Inspection == string(fournature.Fail) || state.Inspection == string(fournature.Pending) && !s.asksOnlyAboutItems(id) {
 		return nil, message.New("amendment.not_inspected").Wrap(rpc.ErrState)
 	}
 
@@ -99,6 +99,26 @@ func (s *Service) amendedBySubmission(ctx context.Context, id digest.Digest) (al
 		return nil
 	})
 	return all, err
+}
+
+// asksOnlyAboutItems reports whether nothing but check 1-8 holds a submission up. Its officer needs the comparison to answer that.
+func (s *Service) asksOnlyAboutItems(id digest.Digest) bool {
+	encoded, err := s.c.Quarantine.Report(id)
+	if err != nil {
+		return false
+	}
+	report, err := fournature.ParseReport(encoded)
+	if err != nil {
+		return false
+	}
+
+	var blocking []string
+	for _, check := range report.Items {
+		if check.Blocking && check.Settled() == fournature.Open {
+			blocking = append(blocking, check.ID)
+		}
+	}
+	return slices.Equal(blocking, []string{"1-8"})
 }
 
 func (s *Service) amendedByRecords(ctx context.Context, records []*registrypb.Record) (all []amended, err error) {
