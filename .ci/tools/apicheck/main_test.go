@@ -37,7 +37,7 @@ func module(t *testing.T, node, store string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":                       "module m\ngo 1.26\n",
+		"go.mod":                       "module m\ngo 1.27\n",
 		"node/node.go":                 "package node\n" + node,
 		"node/internal/store/store.go": "package store\n" + store,
 		"user/user.go":                 "package user\nimport \"m/node\"\nfunc Use(*node.Store) {}\n",
