@@ -3,7 +3,6 @@ package certificate
 import (
 	"cmp"
 	"crypto/rand"
-	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/base64"
@@ -30,10 +29,10 @@ type issued struct {
 }
 
 // issue makes a certificate that is valid from 2030 to 2040. Without a key of its own, ca makes a root.
-func (ca issued) issue(name string, usage x509.KeyUsage, more ...pkix.Extension) issued {
+func (ca issued) issue(name string, usage smx509.KeyUsage, more ...pkix.Extension) issued {
 	key, errKey := sm2.GenerateKey(rand.Reader)
 	template := &smx509.Certificate{SerialNumber: new(big.Int).SetBytes([]byte(name)), Subject: pkix.Name{CommonName: name}, NotBefore: inYear(2030),
-		NotAfter: inYear(2040), KeyUsage: usage, BasicConstraintsValid: true, IsCA: usage&x509.KeyUsageCertSign != 0, ExtraExtensions: more}
+		NotAfter: inYear(2040), KeyUsage: usage, BasicConstraintsValid: true, IsCA: usage&smx509.KeyUsageCertSign != 0, ExtraExtensions: more}
 	der, errCreate := smx509.CreateCertificate(rand.Reader, template, cmp.Or(ca.cert, template), key.Public(), cmp.Or(ca.key, key))
 	cert, err := parseCertificate(der)
 	if err := errors.Join(errKey, errCreate, err); err != nil {
@@ -42,9 +41,9 @@ func (ca issued) issue(name string, usage x509.KeyUsage, more ...pkix.Extension)
 	return issued{ca.t, cert, key}
 }
 
-func (ca issued) list(year int, revoked ...x509.RevocationListEntry) []*smx509.RevocationList {
+func (ca issued) list(year int, revoked ...smx509.RevocationListEntry) []*smx509.RevocationList {
 	der, errCreate := smx509.CreateRevocationList(rand.Reader,
-		&x509.RevocationList{Number: big.NewInt(1), ThisUpdate: inYear(year), NextUpdate: inYear(year + 1), RevokedCertificateEntries: revoked}, ca.cert, ca.key)
+		&smx509.RevocationList{Number: big.NewInt(1), ThisUpdate: inYear(year), NextUpdate: inYear(year + 1), RevokedCertificateEntries: revoked}, ca.cert, ca.key)
 	lists, err := ParseCRLs(der)
 	if err := errors.Join(errCreate, err); err != nil {
 		ca.t.Fatal(err)
@@ -52,15 +51,15 @@ func (ca issued) list(year int, revoked ...x509.RevocationListEntry) []*smx509.R
 	return lists
 }
 
-func (c issued) revoked(year int, more ...pkix.Extension) x509.RevocationListEntry {
-	return x509.RevocationListEntry{SerialNumber: c.cert.SerialNumber, RevocationTime: inYear(year), ExtraExtensions: more}
+func (c issued) revoked(year int, more ...pkix.Extension) smx509.RevocationListEntry {
+	return smx509.RevocationListEntry{SerialNumber: c.cert.SerialNumber, RevocationTime: inYear(year), ExtraExtensions: more}
 }
 
 func TestCheckChain(t *testing.T) {
-	const ofCA = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
+	const ofCA = smx509.KeyUsageCertSign | smx509.KeyUsageCRLSign
 	root, twin := issued{t: t}.issue("root", ofCA), issued{t: t}.issue("root", ofCA)
 	ca := root.issue("ca", ofCA)
-	leaf, encrypting := ca.issue("档案局", x509.KeyUsageDigitalSignature), ca.issue("加密", x509.KeyUsageKeyEncipherment)
+	leaf, encrypting := ca.issue("档案局", smx509.KeyUsageDigitalSignature), ca.issue("加密", smx509.KeyUsageKeyEncipherment)
 	day, _ := asn1.MarshalWithParams(inYear(2033), "generalized")
 	stolen := pkix.Extension{Id: asn1.ObjectIdentifier{2, 5, 29, 24}, Value: day}
 	for name, tt := range map[string]struct {
@@ -112,7 +111,7 @@ func TestParseX509(t *testing.T) {
 }
 
 func FuzzParseX509(f *testing.F) {
-	root := issued{t: f}.issue("root", x509.KeyUsageCertSign|x509.KeyUsageCRLSign)
+	root := issued{t: f}.issue("root", smx509.KeyUsageCertSign|smx509.KeyUsageCRLSign)
 	bundle, _ := pkcs7.DegenerateCertificate(root.cert.Raw)
 	for _, seed := range [][]byte{root.cert.Raw, X509{root.cert}.PEM(), bundle, root.list(2031, root.revoked(2030))[0].Raw} {
 		f.Add(seed)

@@ -3,7 +3,6 @@ package certificate
 import (
 	"cmp"
 	"crypto/rand"
-	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"errors"
@@ -48,10 +47,10 @@ func ext(id int, critical bool, value []byte) pkix.Extension {
 }
 
 // numbered issues a list whose number is its year.
-func (ca issued) numbered(year int, entries []x509.RevocationListEntry, more ...pkix.Extension) *smx509.RevocationList {
+func (ca issued) numbered(year int, entries []smx509.RevocationListEntry, more ...pkix.Extension) *smx509.RevocationList {
 	signer := *ca.cert
-	signer.SubjectKeyId, signer.KeyUsage = []byte{1}, x509.KeyUsageCRLSign
-	der, errCreate := smx509.CreateRevocationList(rand.Reader, &x509.RevocationList{Number: big.NewInt(int64(year)), ThisUpdate: inYear(year),
+	signer.SubjectKeyId, signer.KeyUsage = []byte{1}, smx509.KeyUsageCRLSign
+	der, errCreate := smx509.CreateRevocationList(rand.Reader, &smx509.RevocationList{Number: big.NewInt(int64(year)), ThisUpdate: inYear(year),
 		NextUpdate: inYear(year + 1), RevokedCertificateEntries: entries, ExtraExtensions: more}, &signer, ca.key)
 	lists, err := ParseCRLs(der)
 	if err := errors.Join(errCreate, err); err != nil {
@@ -62,11 +61,11 @@ func (ca issued) numbered(year int, entries []x509.RevocationListEntry, more ...
 
 // TestRevocationLists follows RFC 5280, 6.3.3. The registration is time-stamped in 2035.
 func TestRevocationLists(t *testing.T) {
-	const ofCA, utf8, printable, compromised = x509.KeyUsageCertSign | x509.KeyUsageCRLSign, asn1.TagUTF8String, asn1.TagPrintableString, 1
+	const ofCA, utf8, printable, compromised = smx509.KeyUsageCertSign | smx509.KeyUsageCRLSign, asn1.TagUTF8String, asn1.TagPrintableString, 1
 	root := issued{t: t}.issue("root", ofCA)
-	ca, agent, unfit := root.issue("ca", ofCA), root.issue("agent", x509.KeyUsageCRLSign), root.issue("agent", x509.KeyUsageDigitalSignature)
-	secondKey, stranger := root.issue("ca", x509.KeyUsageCRLSign), issued{t: t}.issue("agent", ofCA)
-	plain := ca.issue("档案局", x509.KeyUsageDigitalSignature)
+	ca, agent, unfit := root.issue("ca", ofCA), root.issue("agent", smx509.KeyUsageCRLSign), root.issue("agent", smx509.KeyUsageDigitalSignature)
+	secondKey, stranger := root.issue("ca", smx509.KeyUsageCRLSign), issued{t: t}.issue("agent", ofCA)
+	plain := ca.issue("档案局", smx509.KeyUsageDigitalSignature)
 
 	type lists = []*smx509.RevocationList
 	named := func(names ...[]byte) []byte { return tagged(0, tagged(0, names...)) }
@@ -79,14 +78,14 @@ func TestRevocationLists(t *testing.T) {
 	scope := func(fields ...[]byte) pkix.Extension { return ext(28, true, sequenceOf(fields...)) }
 	scoped := func(fields ...[]byte) lists { return lists{ca.numbered(2037, nil, scope(fields...))} }
 	since := func(base int) pkix.Extension { der, _ := asn1.Marshal(base); return ext(27, true, der) }
-	entry := func(c issued, reason int, more ...pkix.Extension) []x509.RevocationListEntry {
+	entry := func(c issued, reason int, more ...pkix.Extension) []smx509.RevocationListEntry {
 		e := c.revoked(2034, more...)
 		e.ReasonCode = reason
-		return []x509.RevocationListEntry{e}
+		return []smx509.RevocationListEntry{e}
 	}
 	ofIssuer := func(name string) pkix.Extension { return ext(29, true, sequenceOf(directory(printable, name))) }
 	clean, held, released := ca.numbered(2036, nil), ca.numbered(2036, entry(plain, certificateHold)), entry(plain, removeFromCRL)
-	ofAgent := func(by issued, entries ...x509.RevocationListEntry) *smx509.RevocationList {
+	ofAgent := func(by issued, entries ...smx509.RevocationListEntry) *smx509.RevocationList {
 		return by.numbered(2037, entries, scope(seven, indirect))
 	}
 	delegated := slices.Concat(seven, byAgent)
@@ -151,7 +150,7 @@ func TestRevocationLists(t *testing.T) {
 	} {
 		leaf := plain
 		if tt.point != nil {
-			leaf = ca.issue("档案局", x509.KeyUsageDigitalSignature, ext(31, false, sequenceOf(sequenceOf(tt.point))))
+			leaf = ca.issue("档案局", smx509.KeyUsageDigitalSignature, ext(31, false, sequenceOf(sequenceOf(tt.point))))
 		}
 		pair, _ := leaf.key.ECDH()
 		vkey, _ := tlog.VerifierKeyOf("authority", pair.PublicKey().Bytes())

@@ -6,7 +6,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/sha1" //nolint:gosec // names a certificate in tokens of the older kind, and signs nothing
-	"crypto/x509"
 	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
@@ -283,15 +282,15 @@ func (t *Token) named(values cryptobyte.String, v2 bool) (*smx509.Certificate, e
 	return nil, malformed("the certificate of its signer is not in it; the authority has to send it along")
 }
 
-func signatureAlgorithm(key any, digest Hash) (x509.SignatureAlgorithm, error) {
-	var known map[Hash]x509.SignatureAlgorithm
+func signatureAlgorithm(key any, digest Hash) (smx509.SignatureAlgorithm, error) {
+	var known map[Hash]smx509.SignatureAlgorithm
 	switch k := key.(type) {
 	case *rsa.PublicKey:
-		known = map[Hash]x509.SignatureAlgorithm{SHA256: x509.SHA256WithRSA, SHA384: x509.SHA384WithRSA, SHA512: x509.SHA512WithRSA}
+		known = map[Hash]smx509.SignatureAlgorithm{SHA256: smx509.SHA256WithRSA, SHA384: smx509.SHA384WithRSA, SHA512: smx509.SHA512WithRSA}
 	case *ecdsa.PublicKey:
-		known = map[Hash]x509.SignatureAlgorithm{SHA256: x509.ECDSAWithSHA256, SHA384: x509.ECDSAWithSHA384, SHA512: x509.ECDSAWithSHA512}
+		known = map[Hash]smx509.SignatureAlgorithm{SHA256: smx509.ECDSAWithSHA256, SHA384: smx509.ECDSAWithSHA384, SHA512: smx509.ECDSAWithSHA512}
 		if sm2.IsSM2PublicKey(k) {
-			known = map[Hash]x509.SignatureAlgorithm{SM3: smx509.SM2WithSM3}
+			known = map[Hash]smx509.SignatureAlgorithm{SM3: smx509.SM2WithSM3}
 		}
 	}
 	if a, ok := known[digest]; ok {
@@ -303,7 +302,7 @@ func signatureAlgorithm(key any, digest Hash) (x509.SignatureAlgorithm, error) {
 // checkUsage wants a certificate that is for time-stamping and nothing else (RFC 3161, 2.3).
 func checkUsage(c *smx509.Certificate) error {
 	for _, e := range c.Extensions {
-		if e.Id.Equal(oidExtKeyUsage) && e.Critical && len(c.ExtKeyUsage) == 1 && c.ExtKeyUsage[0] == x509.ExtKeyUsageTimeStamping && len(c.UnknownExtKeyUsage) == 0 {
+		if e.Id.Equal(oidExtKeyUsage) && e.Critical && len(c.ExtKeyUsage) == 1 && c.ExtKeyUsage[0] == smx509.ExtKeyUsageTimeStamping && len(c.UnknownExtKeyUsage) == 0 {
 			return nil
 		}
 	}
@@ -340,7 +339,7 @@ func (t *Token) Verify(roots *Roots, at time.Time) (until time.Time, err error) 
 		above.AddCert(c)
 	}
 	chains, err := t.signer.Verify(smx509.VerifyOptions{
-		Roots: roots.pool, Intermediates: above, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping},
+		Roots: roots.pool, Intermediates: above, CurrentTime: at, KeyUsages: []smx509.ExtKeyUsage{smx509.ExtKeyUsageTimeStamping},
 	})
 	if err != nil {
 		return time.Time{}, fmt.Errorf("%s at %s: %w: %w", t.Authority(), at.UTC().Format(time.RFC3339), ErrUntrusted, err)

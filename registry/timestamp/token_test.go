@@ -176,7 +176,7 @@ func sm2Token(t *testing.T) (raw, root []byte) {
 	must(err)
 	usage, err := asn1.Marshal([]asn1.ObjectIdentifier{{1, 3, 6, 1, 5, 5, 7, 3, 8}})
 	must(err)
-	template := &x509.Certificate{
+	template := &smx509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "时间戳服务"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		SignatureAlgorithm: smx509.SM2WithSM3, ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 37}, Critical: true, Value: usage}},
 	}

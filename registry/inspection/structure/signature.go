@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rsa"
-	"crypto/x509"
 	"encoding/asn1"
 	"errors"
 	"fmt"
@@ -140,7 +139,7 @@ func vouched(holds, untrusted Code, cert *smx509.Certificate, with []*smx509.Cer
 	for _, c := range with {
 		between.AddCert(c)
 	}
-	_, err := cert.Verify(smx509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	_, err := cert.Verify(smx509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: at, KeyUsages: []smx509.ExtKeyUsage{smx509.ExtKeyUsageAny}})
 	if err == nil {
 		r.Code = holds
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto"
 	"crypto/rand"
-	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
@@ -111,7 +110,7 @@ func (s Server) Request(ctx context.Context, req *nodepb.CertificationRequest) (
 		return nil, message.New("chain.name").Wrap(rpc.ErrInvalid)
 	}
 	subject := pkix.Name{Country: []string{"CN"}, Organization: []string{name}, CommonName: name}
-	der, err := smx509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject}, key)
+	der, err := smx509.CreateCertificateRequest(rand.Reader, &smx509.CertificateRequest{Subject: subject}, key)
 	return &nodepb.CertificationReply{Request: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der})}, err
 }
 

@@ -27,9 +27,9 @@ import (
 	"dengbei/registry/timestamp/timestamptest"
 )
 
-func template(name string) *x509.Certificate {
-	return &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature}
+func template(name string) *smx509.Certificate {
+	return &smx509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: smx509.KeyUsageCertSign | smx509.KeyUsageDigitalSignature}
 }
 
 // pdfRoom is how many bytes a signature in a PDF may take.
@@ -77,7 +77,7 @@ func Signer(name string) (sign func(covered []byte) ([]byte, error), roots *smx5
 	if err != nil {
 		return nil, nil, err
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template(name), template(name), key.Public(), key)
+	der, err := smx509.CreateCertificate(rand.Reader, template(name), template(name), key.Public(), key)
 	if err != nil {
 		return nil, nil, err
 	}
