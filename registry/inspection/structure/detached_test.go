@@ -28,8 +28,8 @@ import (
 	"dengbei/registry/timestamp"
 )
 
-func certificateFor(name string) *x509.Certificate {
-	return &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+func certificateFor(name string) *smx509.Certificate {
+	return &smx509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 }
 
 // signedBy returns RSA signatures over content as programs make them, one by each of names.
@@ -50,7 +50,7 @@ func signedBy(t *testing.T, content []byte, algorithm asn1.ObjectIdentifier, att
 			t.Fatal(err)
 		}
 		template := certificateFor(name)
-		der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+		der, err := smx509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 		if err != nil {
 			t.Fatal(err)
 		}
