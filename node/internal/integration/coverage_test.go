@@ -52,7 +52,7 @@ func TestTargets(t *testing.T) {
 		{"goals: []", "unknown field"},
 		{"targets: [{name: a, area: 330100, by: soon, percent: 3}]", "want a day"},
 		{"targets: [{name: a, area: 330100, by: 2027-12-31, percent: 300}]", "from 0 to 100"},
-		{"targets: [{name: a, area: Hangzhou, by: 2027-12-31, percent: 3}]", "number"},
+		{"targets: [{name: a, area: Hangzhou, by: 2027-12-31, percent: 3}]", `"Hangzhou"`},
 		{"targets: {", "yaml"},
 	} {
 		if _, err := read(tt.text); err == nil || !strings.Contains(err.Error(), tt.want) {
