@@ -207,20 +207,3 @@ func (t *tx) storeLinks(r *registrypb.Record, x *registrypb.ItemLinks) {
 		t.reinstateScans(t.record(seq))
 	}
 }
-
-// reinstateScans keeps those scans of a cancelled record in force whose items have a later version.
-func (t *tx) reinstateScans(scans *registrypb.Record) {
-	if scans.GetScanOf() == nil || scans.GetEnded() == nil || scans.GetWithdrawnAtMillis() != 0 {
-		return
-	}
-
-	scanned := t.record(scans.GetScanOf().GetSeq())
-	scans.LeftOut = nil
-	for i, ordinal := range scans.GetScanOf().GetOrdinals() {
-		if next := linksAt(scanned.GetContinuedBy(), ordinal); len(next) > 0 && !next[0].GetGuessed() && !next[0].GetCopied() {
-			scans.LeftOut = append(scans.LeftOut, &registrypb.ItemRange{First: uint32(i + 1), Last: uint32(i + 1)})
-		}
-	}
-	t.set(seqKey(keyRecord, scans.GetSeq()), marshal(scans))
-	t.noteForIndexes(scans)
-}

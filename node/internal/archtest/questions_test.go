@@ -66,23 +66,14 @@ func whatIsAnItem() question {
 			in + "holdings/recordinfo/fonds.go":      "which fonds has a record",
 			in + "holdings/recordinfo/kept_lists.go": "which labels had a destroyed record",
 
-			in + "custody/correction/register.go":      "what goes into the next list of corrections",
-			in + "custody/purge/kept_work.go":          "what would a purge lose",
-			in + "custody/opening/corrections.go":      "was a label changed after a decision",
-			in + "custody/preservation/corrections.go": "is a list worth reading",
-
 			in + "holdings/records/conversions.go": "which records go with this one",
-			in + "custody/preservation/scans.go":   "which records go with this one",
 
 			"registry/lineage_scans.go": "whose is a scan; it lies below itemlist",
-			"registry/links.go":         "whose is a scan",
 
 			in + "accession/rescan/submit.go":          "may a scan be added",
 			in + "accession/conversion/settle.go":      "is a submission a conversion",
 			in + "accession/conversion/recheck.go":     "which file was converted",
-			in + "accession/ingest/submissions.go":     "is a submission a conversion",
 			in + "accession/ingest/own_submissions.go": "is a submission a conversion",
-			in + "accession/ingest/secrecy.go":         "is a submission a conversion",
 			in + "access/viewer/submission.go":         "is a submission a conversion",
 		},
 	}

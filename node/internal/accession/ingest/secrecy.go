@@ -82,7 +82,7 @@ func (d *Pipeline) needsRecheck(id digest.Digest) bool {
 		return outdated
 	}
 	state, _ := d.quarantine.Load(id) // registration stops at a state or report that cannot be read
-	_, conversion := recordinfo.ConvertedItem(state.Batch)
+	conversion := recordinfo.IsConversion(state.Batch)
 	report := d.storedReport(id)
 	outdated = report != nil && len(state.Numbers) == 0 &&
 		(!report.SoughtMarks(d.OCR != nil && !conversion) || report.Scheme.Name == fournature.Preservation) // under which 0.5 sought none

@@ -286,7 +286,7 @@ func (s *Service) Admit(ctx context.Context, sub *intake.Submission, signature [
 	if sub.Authority != s.cfg.Centre {
 		return id, fmt.Errorf("records of authority %s are handed in at that centre's node, this is %s: %w", sub.Authority, s.cfg.Centre, rpc.ErrElsewhere)
 	}
-	if _, reserved := recordinfo.ConvertedItem(sub.Batch); reserved || isOwn(sub) {
+	if recordinfo.IsConversion(sub.Batch) || isOwn(sub) {
 		return id, &intake.RuleError{Rule: intake.RuleForm, Item: "batch", What: "is kept for the centre's own conversions and imports", Way: "give another name"}
 	}
 	if err := checkSender(ctx, sub); err != nil {

@@ -112,14 +112,16 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 	base := item.Revision{AtMillis: s.c.Ledger.Now().UnixMilli(), Replaces: rec.GetCorrections(), Officers: b.Officers, Reason: b.Reason}
 	base.FromSource = b.TakeOver != nil
 
-	found := 0
-	err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	items, err := s.listedAgain(ctx, changes)
+	if err != nil {
+		return nil, err
+	}
+
+	write := func(id item.ID, it *item.Item) error {
 		metadata, isChanged := changes.metadata[id.Ordinal]
 		if isChanged && b.TakeOver != nil && len(it.Revisions()) != b.TakeOver.Revisions[id] {
-			found++
 			b.TakeOver.Overtaken(id)
 		} else if isChanged {
-			found++
 			r, err := s.revise(rec, label, id, it, metadata)
 			if err == nil {
 				if err := b.codes.compare(ctx, r); err != nil {
@@ -141,11 +143,26 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 			return nil
 		}
 		return itemlist.WriteCorrected(&d.content, it)
-	})
-	if err == nil && found < len(changes.metadata) {
-		err = fmt.Errorf("%d items of record %s: %w", len(changes.metadata)-found, rec.GetNumber(), rpc.ErrNotFound)
 	}
-	return d, err
+	for _, c := range items {
+		if err := write(c.ID, c.Item); err != nil {
+			return nil, err
+		}
+	}
+	return d, nil
+}
+
+// listedAgain returns the items that the next list may have: those that change, and those that were corrected before. No other is read,
+// so that a long record costs no more.
+func (s *Service) listedAgain(ctx context.Context, changes recordChanges) ([]*itemlist.Current, error) {
+	history, err := s.c.Lists.History(changes.record.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+
+	ordinals := slices.AppendSeq(slices.Collect(maps.Keys(history.Corrected)), maps.Keys(changes.metadata))
+	slices.Sort(ordinals)
+	return s.c.Lists.FindCurrent(ctx, changes.record, slices.Compact(ordinals)...)
 }
 
 // add notes a revised item, and returns it with its history.

@@ -61,14 +61,10 @@ func (e entry) isListedUnder(state string) bool {
 
 // dropClosedSince ends the opening of the items that a later correction has given a stricter label or the opinion 控制.
 func (s *Service) dropClosedSince(seq uint64, last map[int]*decision) error {
-	all, err := s.c.Ledger.State().CorrectionsOf(seq)
-	for _, list := range all {
-		for _, ordinal := range list.GetClosed() {
-			if d := last[int(ordinal)]; d != nil && d.State == stateOpened && d.Corrections < list.GetSeq() {
-				delete(last, int(ordinal))
-			}
-		}
-	}
+	h, err := s.c.Lists.History(seq)
+	maps.DeleteFunc(last, func(ordinal int, d *decision) bool {
+		return d.State == stateOpened && d.Corrections < h.Closed[ordinal].GetSeq()
+	})
 	return err
 }
 
@@ -108,10 +104,10 @@ func (s *Service) dropClosedConversions(seq uint64, last map[int]*decision) erro
 		return err
 	}
 
-	all, err := s.c.Ledger.State().CorrectionsOf(o.Record.GetSeq())
-	for _, list := range all {
+	h, err := s.c.Lists.History(o.Record.GetSeq())
+	for _, list := range h.Closed {
 		maps.DeleteFunc(last, func(_ int, d *decision) bool {
-			return len(list.GetClosed()) > 0 && d.State == stateOpened && d.atMillis <= list.GetRegisteredAtMillis()
+			return d.State == stateOpened && d.atMillis <= list.GetRegisteredAtMillis()
 		})
 	}
 	return err

@@ -28,8 +28,8 @@ func (s *Service) hasExtendedTerm(rec *registrypb.Record) (bool, error) {
 		return true, lineage.Err()
 	}
 
-	all, err := s.ledger.State().CorrectionsOf(rec.GetSeq())
-	return slices.ContainsFunc(all, func(list *registrypb.Corrections) bool { return len(list.GetExtended()) > 0 }), err
+	h, err := s.lists.History(rec.GetSeq())
+	return len(h.Extended) > 0, err
 }
 
 // lastCorrectedEnd returns the latest end among the items of a record whose terms were corrected, or 0.

@@ -26,6 +26,7 @@ func notScans(rec *registrypb.Record) error {
 type doomedScans struct {
 	record   *registrypb.Record
 	ordinals []uint32
+	all      bool // no other is left
 }
 
 // doomedItems returns what an appraisal destroys.
@@ -62,8 +63,8 @@ func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) 
 			}
 			seen[scans.GetSeq()] = true
 
-			d := doomedScans{record: scans}
-			for i, v := range lineage.Scanned(registry.Version{Record: scans}) {
+			d, scanned := doomedScans{record: scans}, lineage.Scanned(registry.Version{Record: scans})
+			for i, v := range scanned {
 				if registry.ItemDestroyedAt(scans, i+1) == 0 && isAmong(doomed, v) {
 					d.ordinals = append(d.ordinals, uint32(i+1))
 				}
@@ -74,6 +75,7 @@ func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) 
 			if err := storage.NotDestroyed(scans); err != nil { // its block may end, and it would then outlive its item
 				return nil, err
 			}
+			d.all = len(d.ordinals)+len(registry.DestroyedItems(scans)) == len(scanned)
 			all = append(all, d)
 		}
 	}
@@ -89,7 +91,7 @@ func (s *Service) addScans(a *registrypb.Appraisal) error {
 
 	for _, d := range all {
 		seq := d.record.GetSeq()
-		if len(d.ordinals)+len(registry.DestroyedItems(d.record)) == len(d.record.GetScanOf().GetOrdinals()) {
+		if d.all {
 			a.Records = append(a.Records, &registrypb.Appraised{Seq: seq})
 			continue
 		}

@@ -191,8 +191,7 @@ func (s *Service) countWork(rec *registrypb.Record, p *registrypb.Purge) (lost, 
 
 // workedOn returns the ordinals of a record's items that were corrected, and that were given a term, in this version or an earlier one.
 func (s *Service) workedOn(rec *registrypb.Record) (corrected, appraised map[uint32]bool, _ error) {
-	state := s.c.Ledger.State()
-	lineage := state.Lineage()
+	lineage := s.c.Ledger.State().Lineage()
 	corrected, appraised = map[uint32]bool{}, map[uint32]bool{}
 
 	for _, other := range append(lineage.Related(rec), rec) {
@@ -207,12 +206,12 @@ func (s *Service) workedOn(rec *registrypb.Record) (corrected, appraised map[uin
 			}
 		}
 
-		lists, err := state.CorrectionsOf(other.GetSeq())
+		h, err := s.c.Lists.History(other.GetSeq())
 		if err != nil {
 			return nil, nil, err
 		}
-		for _, list := range lists {
-			note(corrected, list.GetItems())
+		for ordinal := range h.Corrected {
+			note(corrected, []uint32{uint32(ordinal)})
 		}
 		for _, v := range other.GetItemVerdicts() {
 			if v.GetKeepUntilMillis() != 0 {

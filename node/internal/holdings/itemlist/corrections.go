@@ -167,21 +167,17 @@ func (c *corrections) proofOf(ordinal int) certificates.CorrectedLine {
 
 // CorrectedAfter returns when an item was last corrected, in milliseconds, if that was after a position of the log; else 0.
 func (l *Lists) CorrectedAfter(rec *registrypb.Record, ordinal int, seq uint64) (int64, error) {
-	all, err := l.ledger.State().CorrectionsOf(rec.GetSeq())
-	for _, list := range all {
-		if list.GetSeq() > seq && hasOrdinal(list.GetItems(), ordinal) {
-			return list.GetRegisteredAtMillis(), nil
-		}
+	h, err := l.History(rec.GetSeq())
+	if list := h.Corrected[ordinal]; list.GetSeq() > seq {
+		return list.GetRegisteredAtMillis(), nil
 	}
 	return 0, err
 }
 
 // RestrictedByCorrection reports whether a correction has ever given an item a stricter label or a longer term.
 func (l *Lists) RestrictedByCorrection(rec *registrypb.Record, ordinal int) (bool, error) {
-	all, err := l.ledger.State().CorrectionsOf(rec.GetSeq())
-	return slices.ContainsFunc(all, func(list *registrypb.Corrections) bool {
-		return hasOrdinal(list.GetClosed(), ordinal) || hasOrdinal(list.GetExtended(), ordinal)
-	}), err
+	h, err := l.History(rec.GetSeq())
+	return h.Closed[ordinal] != nil || h.Extended[ordinal] != nil, err
 }
 
 func hasOrdinal(ordinals []uint32, ordinal int) bool {

@@ -59,6 +59,8 @@ func saveFinding[T any](l *Lists, rec *registrypb.Record, kind findingKind, valu
 
 // Erase durably deletes what is stored of a purged record's catalogue.
 func (l *Lists) Erase(rec *registrypb.Record) error {
+	l.long.forget(rec)
+
 	err := os.Remove(datadir.OldCatalogues.File(l.cfg, findingName(rec, foundVolumes)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -41,6 +41,7 @@ type Lists struct {
 	unchecked  listCache[[][]int]
 	controlled listCache[map[int]uint64]
 	works      listCache[works]
+	long       longLists
 }
 
 // New returns the lists. A [Lister] registers them.
@@ -157,16 +158,7 @@ func (e *Entry) Version() registry.Version {
 
 // find is [Lists.FindCurrent] without scans.
 func (l *Lists) find(ctx context.Context, rec *registrypb.Record, ordinals ...int) ([]*Entry, error) {
-	lines := map[int][]byte{}
-	for _, ordinal := range ordinals {
-		lines[ordinal] = nil
-	}
-	root, tree, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
-		if _, wanted := lines[ordinal]; wanted {
-			lines[ordinal] = bytes.Clone(line)
-		}
-		return nil
-	})
+	list, err := l.readLines(ctx, rec, ordinals)
 	if err != nil {
 		return nil, err
 	}
@@ -177,14 +169,14 @@ func (l *Lists) find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 
 	var found []*Entry
 	for _, ordinal := range ordinals {
-		if lines[ordinal] == nil {
+		if list.lines[ordinal] == nil {
 			return nil, fmt.Errorf("item %s: %w", item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, rpc.ErrNotFound)
 		}
-		e, err := entryOf(ordinal, lines[ordinal])
+		e, err := entryOf(ordinal, list.lines[ordinal])
 		if err != nil {
 			return nil, err
 		}
-		e.root, e.tree = root, tree
+		e.root, e.tree = list.root, list.tree
 		found = append(found, e)
 	}
 	return found, nil

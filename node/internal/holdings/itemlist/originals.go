@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
@@ -118,13 +119,8 @@ func (l *Lists) readOriginal(ctx context.Context, original recordinfo.Original) 
 }
 
 func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ error) {
-	lists, err := l.ledger.State().CorrectionsOf(rec.GetSeq())
-	for _, list := range lists {
-		for _, ordinal := range list.GetClosed() {
-			ordinals = append(ordinals, int(ordinal))
-		}
-	}
-	return ordinals, err
+	h, err := l.History(rec.GetSeq())
+	return slices.Sorted(maps.Keys(h.Closed)), err
 }
 
 func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {

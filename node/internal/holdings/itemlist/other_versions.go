@@ -30,7 +30,7 @@ type otherVersions struct {
 	label   Label // of the whole record
 	lineage *registry.Lineage
 	works   map[uint64]works // by position, of the records that matter; nil for one that cannot be read any more
-	changed map[uint64]changedItems
+	changed map[uint64]History
 	guesses map[uint64]anyItem
 }
 
@@ -39,9 +39,6 @@ type anyItem struct {
 	ofStaff Work
 	byCode  map[string][]Work
 }
-
-// changedItems are those of a record that a correction has closed further or keeps longer.
-type changedItems struct{ closed, extended []uint32 }
 
 // readOtherVersions reads the earlier versions of a record's items, and with later those that have replaced them.
 func (l *Lists) readOtherVersions(ctx context.Context, rec *registrypb.Record, later bool) (*otherVersions, error) {
@@ -53,20 +50,14 @@ func (l *Lists) readOtherVersions(ctx context.Context, rec *registrypb.Record, l
 	hidden, _ := l.keys.OpenRecord(rec) // without its keys, its list cannot be read either
 	o := &otherVersions{
 		record: rec, label: RecordLabel(hidden.Fields[keyring.SealedLabel]), lineage: lineage,
-		works: map[uint64]works{}, changed: map[uint64]changedItems{}, guesses: map[uint64]anyItem{},
+		works: map[uint64]works{}, changed: map[uint64]History{}, guesses: map[uint64]anyItem{},
 	}
 	for _, other := range lineage.Related(rec) {
-		lists, err := l.ledger.State().CorrectionsOf(other.GetSeq())
+		h, err := l.History(other.GetSeq())
 		if err != nil {
 			return nil, err
 		}
-		var c changedItems
-		for _, list := range lists {
-			c.closed, c.extended = append(c.closed, list.GetClosed()...), append(c.extended, list.GetExtended()...)
-		}
-		slices.Sort(c.closed)
-		slices.Sort(c.extended)
-		o.changed[other.GetSeq()] = c
+		o.changed[other.GetSeq()] = h
 	}
 
 	for _, seq := range o.worthReading(later) {
@@ -102,7 +93,7 @@ func (o *otherVersions) worthReading(later bool) (seqs []uint64) {
 	}
 
 	for _, other := range o.lineage.Related(o.record) {
-		tightens := slices.ContainsFunc(other.GetContinues(), (*registrypb.ItemLink).GetTightened) || len(o.changed[other.GetSeq()].closed) > 0
+		tightens := slices.ContainsFunc(other.GetContinues(), (*registrypb.ItemLink).GetTightened) || len(o.changed[other.GetSeq()].Closed) > 0
 		if later && other.GetSeq() > o.record.GetSeq() && tightens {
 			seqs = append(seqs, other.GetSeq())
 		}
@@ -235,7 +226,7 @@ func (o *otherVersions) closeAsLater(e *Entry) {
 		for _, w := range all[v.Ordinal] {
 			label = label.with(w.Label)
 		}
-		if _, known := all[v.Ordinal]; read && !known && (v.Link.GetTightened() || hasOrdinal(o.changed[v.Record.GetSeq()].closed, v.Ordinal)) {
+		if _, known := all[v.Ordinal]; read && !known && (v.Link.GetTightened() || o.changed[v.Record.GetSeq()].Closed[v.Ordinal] != nil) {
 			label = strictestLabel
 		}
 
@@ -269,13 +260,13 @@ func (o *otherVersions) workOf(v registry.Version, code string) (_ []Work, uncer
 	w := Work{From: v.Record.GetNumber()}
 	for _, x := range append(o.lineage.Earlier(v), v) {
 		changed := o.changed[x.Record.GetSeq()]
-		has := func(ordinals []uint32) bool {
-			return hasOrdinal(ordinals, x.Ordinal) || x.Ordinal == 0 && len(ordinals) > 0
+		has := func(items map[int]*registrypb.Corrections) bool {
+			return items[x.Ordinal] != nil || x.Ordinal == 0 && len(items) > 0
 		}
-		if x.Link.GetClosed() || has(changed.closed) {
+		if x.Link.GetClosed() || has(changed.Closed) {
 			w.Label = strictestLabel
 		}
-		if x.Link.GetExtended() || has(changed.extended) {
+		if x.Link.GetExtended() || has(changed.Extended) {
 			w.Term = &Term{Retention: item.Permanent}
 		}
 	}

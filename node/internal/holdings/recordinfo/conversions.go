@@ -33,3 +33,9 @@ func ConversionDiffers(state *registry.State, seq uint64) (bool, error) {
 	}
 	return err == nil, err
 }
+
+// IsConversion reports whether a batch is that of a conversion which the centre has made.
+func IsConversion(batch string) bool {
+	_, ok := ConvertedItem(batch)
+	return ok
+}

@@ -1,0 +1,40 @@
+package integration
+
+import (
+	"fmt"
+	"testing"
+
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// The lists of long records stay in memory between corrections.
+func TestCorrectionsInALongRecord(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := &unitFolder{itemDesk: newItemDesk(t, servicetest.StartCentre(t, servicetest.FoundNetwork(t, servicetest.Waiting(0))))}
+	for i := range 1100 {
+		code := fmt.Sprintf("J%04d", i)
+		f.rows = append(f.rows, folderRow{code, "通知" + code, "10年", "", code})
+	}
+	rec := f.amend()
+
+	f.correct("J1099", "题名=最后一件")
+	f.correct("J0000", "题名=第一件")
+	found, err := f.Lists.FindCurrent(t.Context(), f.record(rec), 1, 2, 1100)
+	must(t, err)
+	wantEqual(t, "the titles", found[0].Item.Title+" "+found[1].Item.Title+" "+found[2].Item.Title, "第一件 通知J0001 最后一件")
+
+	f.Block(t, rec.GetNumber())
+	_, err = f.Lists.FindCurrent(t.Context(), f.record(rec), 2)
+	wantErrors(t, []refusal{{"an item of the blocked record", err, registry.ErrBlocked}})
+}
+
+// record returns one as the registry has it now.
+func (d *itemDesk) record(rec *registrypb.Record) *registrypb.Record {
+	now, err := d.Ledger.State().RecordBySeq(rec.GetSeq())
+	must(d.t, err)
+	return now
+}
