@@ -110,6 +110,10 @@ func runs(dengbei string) []run {
 			rows: []string{"30 items: registered, for each", "30 items: peak memory of the node", "100 rows: plan"},
 		},
 		{
+			name: "corrections", program: "holdings", args: []string{"--correct", "--items", "30", "--dengbei", dengbei},
+			rows: []string{"record of 30 items: correction"},
+		},
+		{
 			name: "rehearsal", program: "rehearsal", args: []string{"--items", "20", "--dengbei", dengbei},
 			rows: []string{"20 items: import, time", "20 items: purge, CPU", "20 items: first item, time", "20 items: recover, peak memory of the owner"},
 		},
