@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -12,8 +13,8 @@ import (
 
 const correctedTitle = "关于王建国调动的批复"
 
-// carriedWork corrects an imported item, takes the import back and repeats it, so that the correction is carried over. This tree shows it,
-// and passes it on once more.
+// carriedWork corrects an imported item, takes the import back and repeats it, so that the correction is carried over. It then takes over
+// a new scan from the source. This tree shows both, and passes the correction on once more.
 func (c *storedNetwork) carriedWork() func() {
 	c.source = c.t.TempDir()
 	c.home.Stop(c.t)
@@ -34,10 +35,16 @@ func (c *storedNetwork) carriedWork() func() {
 		imported = c.importAll(catalogue)
 		return c.await(corrected, "item", "list", "--year", "1990")
 	}
-	listed := repeat()
+	check(c.t, json.Unmarshal([]byte(repeat()), &found))
+
+	c.writeHoldings("重新扫描的会议纪要")
+	c.run(c.home, nil, "import", "plan", imported, "--wait")
+	c.run(c.home, nil, "import", "take-over", imported, "--reason", "重新扫描")
+	shown := c.await(`{"scans": [{"replaces": true}]}`, "item", "show", found.Items[0].ID)
+	c.await(`{}`, "import", "show", imported, "--wait")
 
 	return func() {
-		c.await(listed, "item", "list", "--year", "1990")
+		c.await(shown, "item", "show", found.Items[0].ID)
 		repeat()
 	}
 }
