@@ -65,6 +65,17 @@ func (l *Lineage) scannedIn(r *registrypb.Record, v Version) int {
 	return 0
 }
 
+// TakesScan reports whether a new scan of a version would belong to an item in force: that version, or the one that has replaced it.
+func (l *Lineage) TakesScan(v Version) bool {
+	versions := l.withScans(v)
+	last := versions[len(versions)-1]
+	isKept := func(x Version) bool {
+		r := x.Record
+		return r.GetDestroyedAtMillis() == 0 && !r.GetExpired() && r.GetSeries() == "" && !Blocked(r) && ItemDestroyedAt(r, x.Ordinal) == 0
+	}
+	return isKept(v) && isKept(last) && (last.Record.GetEnded() == nil || ItemLeftOut(last.Record, last.Ordinal))
+}
+
 // Scanned returns the version that a scan belongs to now, or one for each scan of its record.
 func (l *Lineage) Scanned(scan Version) (all []Version) {
 	x := scan.Record.GetScanOf()

@@ -24,7 +24,8 @@ const linkLevel = 9
 const MaxItemLinks = 4000
 
 func usesLinks(c *registrypb.Command) bool {
-	return c.GetLinkItems() != nil || len(c.GetRegisterSubmission().GetLinks()) > 0 || len(c.GetHoldRecord().GetItems()) > 0
+	submission := c.GetRegisterSubmission()
+	return c.GetLinkItems() != nil || len(submission.GetLinks()) > 0 || submission.GetScanOfAmended() || len(c.GetHoldRecord().GetItems()) > 0
 }
 
 // LinksStatement is what an authority signs for the links of a submission's record.

@@ -49,11 +49,13 @@ func (t *tx) scanned(c *registrypb.RegisterSubmission) (*registrypb.Record, Resu
 	}
 
 	var last uint32
+	lineage := t.lineage()
 	for _, ordinal := range x.GetOrdinals() {
 		if ordinal <= last {
 			return nil, refuse(RejectMalformed, "scans %x", c.GetSubmission())
 		}
-		if !Convertible(original) || ItemDestroyedAt(original, int(ordinal)) != 0 {
+		endedUnnoticed := original.GetEnded() != nil && !c.GetScanOfAmended() // release 0.6 refuses that too
+		if endedUnnoticed || !lineage.TakesScan(Version{Record: original, Ordinal: int(ordinal)}) {
 			return nil, refuse(RejectCancelled, "submission %x has a scan of item %d of %s, which is not in force", c.GetSubmission(), ordinal, original.GetNumber())
 		}
 		last = ordinal

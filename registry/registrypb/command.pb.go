@@ -3535,8 +3535,9 @@ type RegisterSubmission struct {
 	// The authority made the only record itself, of new scans of items in its archive's custody. registrant_signature is that of the authority's
 	// receipt key over the scan statement. Level 7.
 	ScanOf        *ScanOf        `protobuf:"bytes,67,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`
-	Predecessors  []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"` // level 8; only release 0.6 has written them
-	Links         []*ItemLinks   `protobuf:"bytes,320,rep,name=links,proto3" json:"links,omitempty"`               // ascending by record; level 9
+	Predecessors  []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"`                           // level 8; only release 0.6 has written them
+	Links         []*ItemLinks   `protobuf:"bytes,320,rep,name=links,proto3" json:"links,omitempty"`                                         // ascending by record; level 9
+	ScanOfAmended bool           `protobuf:"varint,321,opt,name=scan_of_amended,json=scanOfAmended,proto3" json:"scan_of_amended,omitempty"` // the record of scan_of is superseded, and its items live on; level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3681,6 +3682,13 @@ func (x *RegisterSubmission) GetLinks() []*ItemLinks {
 		return x.Links
 	}
 	return nil
+}
+
+func (x *RegisterSubmission) GetScanOfAmended() bool {
+	if x != nil {
+		return x.ScanOfAmended
+	}
+	return false
 }
 
 // ScanOf links a record of new scans to their items: its n-th item is a scan of the item with the n-th ordinal.
@@ -8085,7 +8093,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vbytes_added\x18\v \x01(\x04R\n" +
 	"bytesAdded\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x1a\n" +
-	"\bdisposal\x18` \x01(\fR\bdisposal\"\xb0\x05\n" +
+	"\bdisposal\x18` \x01(\fR\bdisposal\"\xd9\x05\n" +
 	"\x12RegisterSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -8107,7 +8115,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x124\n" +
 	"\ascan_of\x18C \x01(\v2\x1b.dengbei.registry.v1.ScanOfR\x06scanOf\x12E\n" +
 	"\fpredecessors\x18\xa2\x02 \x03(\v2 .dengbei.registry.v1.PredecessorR\fpredecessors\x125\n" +
-	"\x05links\x18\xc0\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05links\"6\n" +
+	"\x05links\x18\xc0\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05links\x12'\n" +
+	"\x0fscan_of_amended\x18\xc1\x02 \x01(\bR\rscanOfAmended\"6\n" +
 	"\x06ScanOf\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\bordinals\x18\x02 \x03(\rR\bordinals\"2\n" +

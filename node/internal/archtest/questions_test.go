@@ -70,7 +70,6 @@ func whatIsAnItem() question {
 
 			"registry/lineage_scans.go": "whose is a scan; it lies below itemlist",
 
-			in + "accession/rescan/submit.go":          "may a scan be added",
 			in + "accession/conversion/settle.go":      "is a submission a conversion",
 			in + "accession/conversion/recheck.go":     "which file was converted",
 			in + "accession/ingest/own_submissions.go": "is a submission a conversion",

@@ -69,9 +69,7 @@ func (r *itemSequenceRun) staffAct() {
 			r.correctOne(code, "保管期限=永久")
 		}
 	case 3, 4:
-		if x.GetLeftOutBy() == "" { // a superseded record takes no scans
-			r.scanOne(code, r.fresh("staff"), r.random.IntN(2) == 0)
-		}
+		r.scanOne(code, r.fresh("staff"), r.random.IntN(2) == 0)
 	case 5:
 		if yearsOf(x) <= 30 {
 			r.note("extend", code)

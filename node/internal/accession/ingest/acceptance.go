@@ -49,6 +49,9 @@ func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, store fu
 	if err := d.notScanOfBlocked(id); err != nil {
 		return err
 	}
+	if err := d.notScanOfEnded(sub); err != nil {
+		return err
+	}
 	if err := d.amendments.MayAccept(sub, officer); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -114,6 +115,22 @@ func (d *Pipeline) notScanOfBlocked(id digest.Digest) error {
 		return message.New("about.record", "record", original.GetNumber()).Wrap(registry.ErrBlocked)
 	}
 	return err
+}
+
+// notScanOfEnded refuses new scans of an item that has left the holdings, or of which nobody is sure that a later version is the same.
+func (d *Pipeline) notScanOfEnded(sub *intake.Submission) error {
+	x, err := recordinfo.ScanOf(d.ledger.State(), sub)
+	if x == nil {
+		return err
+	}
+
+	lineage := d.ledger.State().Lineage()
+	for _, v := range lineage.Scanned(registry.Version{Record: &registrypb.Record{ScanOf: x}}) {
+		if !lineage.TakesScan(v) && lineage.Err() == nil {
+			return message.New("scan.not_held", "item", item.ID{Record: v.Record.GetNumber(), Ordinal: v.Ordinal}.String()).Wrap(rpc.ErrState)
+		}
+	}
+	return lineage.Err()
 }
 
 func isOwn(sub *intake.Submission) bool {

@@ -107,6 +107,13 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	if command.ScanOf, err = recordinfo.ScanOf(state, a.Sub); err != nil {
 		return nil, err
 	}
+	if x := command.GetScanOf(); x != nil {
+		scanned, err := state.RecordBySeq(x.GetSeq())
+		if err != nil {
+			return nil, err
+		}
+		command.ScanOfAmended = scanned.GetEnded() != nil
+	}
 	var bags []storage.Bag
 	if command.SealedCase, err = recordinfo.SealCase(state, a.Sub); err != nil {
 		return nil, err

@@ -21,6 +21,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 )
 
 // Config is what a [Service] works with.
@@ -81,6 +82,16 @@ func (s *Service) isUnwanted(summary intake.Summary) (bool, error) {
 	if registry.Blocked(original) && original.GetPurgedAtMillis() == 0 { // a block deletes nothing, since it may be lifted
 		return false, err
 	}
-	destroyed := slices.ContainsFunc(x.GetOrdinals(), func(n uint32) bool { return registry.ItemDestroyedAt(original, int(n)) != 0 })
-	return destroyed || !registry.Convertible(original) || summary.Phase == intake.Returned && time.Since(summary.ChangedAt) > keepReturned, err
+
+	// An amendment deletes nothing either: the scan goes to the item's new version, or its registrar returns it.
+	lineage := s.c.Ledger.State().Lineage()
+	isGone := func(v registry.Version) bool {
+		standing := recordinfo.ItemStanding(v.Record, v.Ordinal)
+		return standing.Gone() || standing.Decisive().Reason == recordinfo.Cancelled
+	}
+	gone := recordinfo.StandingOf(original).Gone() || slices.ContainsFunc(lineage.Scanned(registry.Version{Record: &registrypb.Record{ScanOf: x}}), isGone)
+	if err := errors.Join(err, lineage.Err()); err != nil {
+		return false, err
+	}
+	return gone || summary.Phase == intake.Returned && time.Since(summary.ChangedAt) > keepReturned, nil
 }

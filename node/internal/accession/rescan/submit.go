@@ -172,12 +172,12 @@ func lastScanOf(e *itemlist.Current) string {
 func (s *Service) checkRecord(rec *registrypb.Record, id string) error {
 	_, unit, isUnit := strings.Cut(registry.CurrentUnit(rec), "/")
 	inCustody := rec.GetTransferredAtMillis() != 0 || !isUnit || unit == recordinfo.ArchiveUnit
-	if !inCustody || !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) || !registry.Convertible(rec) {
+	if !inCustody || !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) || rec.GetSeries() != "" || registry.Blocked(rec) || !registry.MayHaveItemsInForce(rec) {
 		return refuse(message.New("scan.not_held", "item", id))
 	}
 
 	hidden, err := s.c.Keys.OpenRecord(rec)
-	if _, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); converted || rec.GetScanOf() != nil {
+	if recordinfo.IsConversion(hidden.Fields[keyring.HiddenBatch]) || rec.GetScanOf() != nil {
 		return refuse(message.New("scan.derived", "item", id))
 	}
 	return err
