@@ -60,7 +60,7 @@ func whatIsAnItem() question {
 	return question{
 		answer: "itemlist.Current, or Lists.EachRegistered for what was certified",
 		home:   in + "holdings/itemlist/",
-		raw:    []string{"Lists.Each", "lists.Each", "Items.Each", "CorrectionsOf", "GetScanOf.GetOrdinals", "ConvertedItem"},
+		raw:    []string{"Lists.Each", "lists.Each", "Items.Each", "State.CorrectionsOf", "state.CorrectionsOf", "GetScanOf.GetOrdinals", "ConvertedItem"},
 		others: map[string]string{
 			in + "holdings/recordinfo/limits.go":     "which labels has a record; it lies below itemlist",
 			in + "holdings/recordinfo/fonds.go":      "which fonds has a record",
