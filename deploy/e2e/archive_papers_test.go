@@ -4,8 +4,6 @@ package e2e
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chromedp/cdproto/cdp"
 	cdpnetwork "github.com/chromedp/cdproto/network"
-	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/xuri/excelize/v2"
 
@@ -130,10 +128,7 @@ func (w *walk) clearSomeQuestions(c *started) {
 // print has the browser print the page that it shows.
 func (w *walk) print(name string) string {
 	file := filepath.Join(cmp.Or(os.Getenv(envScreenshots), w.t.TempDir()), name+".pdf")
-	w.b.readLanguage().do(chromedp.ActionFunc(func(ctx context.Context) error {
-		pdf, _, err := cdppage.PrintToPDF().WithPreferCSSPageSize(true).Do(ctx)
-		return errors.Join(err, os.WriteFile(file, pdf, 0o644))
-	}))
+	must(w.t, os.WriteFile(file, w.b.readLanguage().get(chromedp.PrintToPDF(chromedp.PDFPreferCSSPageSize())), 0o644))
 	return file
 }
 
@@ -209,9 +204,9 @@ func (w *walk) printLongest() {
 
 // checkPaper is a member of the public with a phone.
 func (w *walk) checkPaper(c *started, d *delivered) {
-	b := w.b.do(chromedp.EmulateViewport(390, 720), cdpnetwork.ClearBrowserCookies())
+	b := w.b.do(chromedp.EmulateViewport(390, 720), cdpCommand(cdpnetwork.ClearBrowserCookies, cdp.Empty{}))
 	defer func() { b.do(chromedp.EmulateViewport(b.width(), 720)) }()
-	b.do(cdpnetwork.SetExtraHTTPHeaders(cdpnetwork.Headers{"Accept-Language": "zh-CN"}))
+	b.do(cdpCommand(cdpnetwork.SetExtraHTTPHeaders, cdpnetwork.SetExtraHTTPHeadersParams{Headers: cdpnetwork.Headers{"Accept-Language": "zh-CN"}}))
 	hides := func(texts ...string) {
 		for _, text := range texts {
 			b.until(`!document.documentElement.outerHTML.includes(%q)`, text)

@@ -14,7 +14,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	goruntime "runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/dom"
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
@@ -103,7 +103,7 @@ func (b *browser) start() error {
 	}
 	t.Cleanup(func() { output.Close() })
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium()), chromedp.Env("TMPDIR="+dir), chromedp.IgnoreCertErrors,
-		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.Flag("disable-component-update", true), chromedp.WSURLReadTimeout(2*time.Minute),
+		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.Flag("disable-component-update", true), chromedp.StartTimeout(2*time.Minute),
 		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE 192.0.2.*"),
 		// Chromium ends itself when its GPU process has failed a few times, and on a busy machine the watchdog makes it fail.
 		chromedp.Flag("disable-gpu-watchdog", true), chromedp.Flag("disable-gpu-process-crash-limit", true), chromedp.CombinedOutput(output))
@@ -112,32 +112,26 @@ func (b *browser) start() error {
 	}
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
-	ctx, stop = chromedp.NewContext(ctx, chromedp.WithErrorf(func(string, ...any) {})) // about events that are newer than the library
+	ctx, stop = chromedp.NewContext(ctx, chromedp.WithListener(b.note),
+		chromedp.WithErrorf(func(string, ...any) {})) // about events that are newer than the library
 	t.Cleanup(stop)
-	chromedp.ListenTarget(ctx, func(event any) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		if e, ok := event.(*runtime.EventExceptionThrown); ok {
-			b.troubles = append(b.troubles, e.ExceptionDetails.Error())
-		} else if e, ok := event.(*log.EventEntryAdded); ok && strings.Contains(e.Entry.Text, "Content Security Policy") {
-			b.troubles = append(b.troubles, e.Entry.Text)
-		} else if e, ok := event.(*cdppage.EventFrameNavigated); ok && strings.HasPrefix(e.Frame.URL, "http") {
-			b.address = e.Frame.URL
-		}
-	})
 	b.ctx = ctx
 	t.Cleanup(func() { _ = chromedp.Cancel(ctx) }) // else it is killed
-	// Linux kills the browser when the thread that started it ends, as one does that another test's launcher has locked later.
-	launched := make(chan error)
-	go func() {
-		goruntime.LockOSThread()
-		launched <- chromedp.Run(ctx)
-		<-ctx.Done()
-	}()
-	if err := <-launched; err != nil {
-		return err
+	return chromedp.Do(ctx, cdpCommand(cdpbrowser.SetDownloadBehavior,
+		cdpbrowser.SetDownloadBehaviorParams{Behavior: cdpbrowser.SetDownloadBehaviorBehaviorAllow, DownloadPath: b.downloads}))
+}
+
+// note keeps the troubles and the address that Chromium's events tell of.
+func (b *browser) note(event any) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e, ok := event.(*runtime.EventExceptionThrown); ok {
+		b.troubles = append(b.troubles, (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error())
+	} else if e, ok := event.(*log.EventEntryAdded); ok && strings.Contains(e.Entry.Text, "Content Security Policy") {
+		b.troubles = append(b.troubles, e.Entry.Text)
+	} else if e, ok := event.(*cdppage.EventFrameNavigated); ok && strings.HasPrefix(e.Frame.URL, "http") {
+		b.address = e.Frame.URL
 	}
-	return chromedp.Run(ctx, cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(b.downloads))
 }
 
 // maxRestarts bounds how often Chromium may die in one test. A page cannot end the browser's own process, only its tab.
@@ -158,7 +152,8 @@ func (b *browser) restart() error {
 		return err
 	}
 	site, _, _ := strings.Cut(address, "/console/")
-	return b.run(chromedp.EmulateViewport(b.width(), 720), chromedp.Navigate(site+"/console/?lang="+b.lang), chromedp.Navigate(address))
+	_, err := b.run(chromedp.Steps(chromedp.EmulateViewport(b.width(), 720), chromedp.Navigate(site+"/console/?lang="+b.lang), chromedp.Navigate(address)))
+	return err
 }
 
 // site returns where the browser reaches the console of the web port as a person. It stands in for a credential in the browser's own store.
@@ -193,30 +188,50 @@ func (b *browser) kept(text string) {
 	}
 }
 
-func (b *browser) try(actions ...chromedp.Action) error {
-	err := b.run(actions...)
-	if err == nil || b.ctx.Err() == nil {
+// cdpCommand is the action that sends a command of Chromium's protocol whose result is of no interest.
+func cdpCommand[P, R any](command cdp.Command[P, R], params P) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
+		_, err := cdp.Call(ctx, tab, command, params)
 		return err
+	})
+}
+
+// try runs an action, and once more in a new browser if this one has died.
+func (b *browser) try[T any](action chromedp.Action[T]) (T, error) {
+	v, err := b.run(action)
+	// A command learns of the lost connection before the context does.
+	if err == nil || b.ctx.Err() == nil && !errors.Is(err, context.Canceled) {
+		return v, err
 	}
 	if err := b.restart(); err != nil {
-		return err
+		return v, err
 	}
-	return b.run(actions...)
+	return b.run(action)
 }
 
-func (b *browser) run(actions ...chromedp.Action) error {
+func (b *browser) run[T any](action chromedp.Action[T]) (T, error) {
 	ctx, cancel := context.WithTimeout(b.ctx, actionWait)
 	defer cancel()
-	if b.firefox != nil {
-		return chromedp.Tasks(actions).Do(ctx)
-	}
-	return chromedp.Run(ctx, actions...)
+	return chromedp.Run(ctx, action)
 }
 
-func (b *browser) do(actions ...chromedp.Action) *browser {
+func (b *browser) get[T any](action chromedp.Action[T]) T {
 	b.t.Helper()
-	must(b.t, b.try(actions...))
+	v, err := b.try(action)
+	must(b.t, err)
+	return v
+}
+
+func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) *browser {
+	b.t.Helper()
+	b.get(chromedp.Steps(steps...))
 	return b
+}
+
+// scripts turns the pages' JavaScript on or off.
+func (b *browser) scripts(on bool) *browser {
+	b.t.Helper()
+	return b.do(cdpCommand(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !on}))
 }
 
 // until waits for an expression to be true on a page that has loaded.
@@ -224,8 +239,7 @@ func (b *browser) until(format string, args ...any) *browser {
 	b.t.Helper()
 	script := fmt.Sprintf(format, args...)
 	network.Until(b.t, browserWait, script, func(context.Context) error {
-		var page string
-		err := b.try(chromedp.Evaluate(`document.readyState == "complete" && (`+script+`) ? "" : location.href + "\n" + document.body?.innerText`, &page))
+		page, err := b.try(chromedp.Evaluate[string](`document.readyState == "complete" && (` + script + `) ? "" : location.href + "\n" + document.body?.innerText`))
 		if err == nil && page != "" {
 			err = errors.New(page)
 		}
@@ -234,19 +248,17 @@ func (b *browser) until(format string, args ...any) *browser {
 	return b
 }
 
-func (b *browser) text(script string) (s string) {
+func (b *browser) text(script string) string {
 	b.t.Helper()
-	b.do(chromedp.Evaluate(script, &s, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
-	return s
+	return b.get(chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
 }
 
 // open goes to an address. It tries again if the page that it leaves reloads itself just then, which cancels the navigation.
 func (b *browser) open(address string) *browser {
 	b.t.Helper()
 	for range 3 {
-		var reloaded bool
 		script := fmt.Sprintf(`performance.getEntriesByType("navigation")[0]?.type == "reload" && location.href != %q`, address)
-		if err := b.navigate(address).run(chromedp.Evaluate(script, &reloaded)); err != nil || !reloaded {
+		if reloaded, err := b.navigate(address).run(chromedp.Evaluate[bool](script)); err != nil || !reloaded {
 			break // after an error the next step finds out where it is
 		}
 	}
@@ -256,10 +268,11 @@ func (b *browser) open(address string) *browser {
 func (b *browser) navigate(address string) *browser {
 	b.t.Helper()
 	network.Until(b.t, browserWait, address, func(context.Context) error {
-		if b.firefox != nil {
-			return cdp.Execute(b.ctx, cdppage.CommandNavigate, cdppage.Navigate(address), nil)
+		if b.firefox != nil { // it answers when the page has loaded, and sends no events
+			_, err := b.run(cdpCommand(cdppage.Navigate, cdppage.NavigateParams{URL: address}))
+			return err
 		}
-		err := b.try(chromedp.Navigate(address))
+		_, err := b.try(chromedp.Navigate(address))
 		// A live page that reloads itself aborts a navigation away from it.
 		if err != nil && !strings.Contains(err.Error(), "ERR_NETWORK_CHANGED") && !strings.Contains(err.Error(), "ERR_ABORTED") {
 			b.t.Fatal(err)
@@ -289,17 +302,16 @@ func (b *browser) fill(pairs ...string) *browser {
 
 func (b *browser) choose(selector string, paths ...string) *browser {
 	b.t.Helper()
-	var input *runtime.RemoteObject
-	b.do(chromedp.Evaluate(fmt.Sprintf("document.querySelector(%q)", selector), &input))
-	return b.do(dom.SetFileInputFiles(paths).WithObjectID(input.ObjectID))
+	input := b.get(chromedp.Evaluate[*runtime.RemoteObject](fmt.Sprintf("document.querySelector(%q)", selector)))
+	return b.do(cdpCommand(dom.SetFileInputFiles, dom.SetFileInputFilesParams{Files: paths, ObjectID: input.ObjectID}))
 }
 
 // press is for what leaves the page in place, click for what leads to another.
 func (b *browser) press(selector string) *browser {
 	b.t.Helper()
 	b.until(`document.querySelector(%q)?.checkVisibility() && !document.querySelector("[aria-busy]")`, selector)
-	return b.do(chromedp.Evaluate(fmt.Sprintf("window.pressed = true; document.querySelector(%q).click()", selector), nil,
-		func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithUserGesture(true) }))
+	return b.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf("window.pressed = true; document.querySelector(%q).click()", selector),
+		func(p *runtime.EvaluateParams) { p.UserGesture = new(true) }))
 }
 
 func (b *browser) click(selector string) *browser {
@@ -357,12 +369,11 @@ func (b *browser) look(name string) *browser {
 	}
 	if dir := os.Getenv(envScreenshots); dir != "" {
 		for _, width := range []int64{1280 + 390 - b.width(), b.width()} {
-			var png []byte
-			capture := chromedp.FullScreenshot(&png, 100)
+			capture := chromedp.FullScreenshot(100)
 			if b.do(chromedp.EmulateViewport(width, 720)).text(`String(document.documentElement.scrollHeight > 30000)`) == "true" {
-				capture = chromedp.CaptureScreenshot(&png) // Chromium refuses the whole of a very long page
+				capture = chromedp.CaptureScreenshot() // Chromium refuses the whole of a very long page
 			}
-			b.do(capture)
+			png := b.get(capture)
 			must(b.t, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d-%s.png", b.lang, width, name)), png, 0o644))
 		}
 	}

@@ -19,7 +19,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/pquerna/otp/totp"
@@ -187,8 +186,8 @@ func (s *shift) handIn(t *testing.T) {
 		}
 		b.text(`String(scrollTo(0, 0))`) // or the drop may hit a file field
 		data := &input.DragData{Items: []*input.DragDataItem{}, Files: []string{lay(t, s.files)}, DragOperationsMask: 1}
-		for _, what := range []input.DispatchDragEventType{input.DragEnter, input.DragOver, input.Drop} {
-			b.do(input.DispatchDragEvent(what, 300, 20, data))
+		for _, what := range []input.DispatchDragEventType{input.DispatchDragEventTypeDragEnter, input.DispatchDragEventTypeDragOver, input.DispatchDragEventTypeDrop} {
+			b.do(cdpCommand(input.DispatchDragEvent, input.DispatchDragEventParams{Type: what, X: 300, Y: 20, Data: data}))
 		}
 		return b.sees(fmt.Sprint(len(s.files), " 个文件"), fmt.Sprint("files: ", len(s.files)))
 	}
@@ -297,13 +296,13 @@ func (s *shift) restore(t *testing.T) {
 	s.wantRestored(t, b.download(".main", s.number+" *.zip"), s.number+"/data/")
 
 	// Without a request it takes two people, and no JavaScript.
-	b.do(emulation.SetScriptExecutionDisabled(true))
-	defer b.do(emulation.SetScriptExecutionDisabled(false))
+	b.scripts(false)
+	defer b.scripts(true)
 	plan := func() *browser {
 		return s.as(identity.Custodian, "restore").fill("[name=numbers]", s.number, "[name=reason]", "原件损毁").click(".main")
 	}
 	plan().click(".main").sees("等待双人复核", "A second officer").click(".main").sees("等待双人复核", "A second officer")
-	b.do(emulation.SetScriptExecutionDisabled(false)).look("second-officer").do(emulation.SetScriptExecutionDisabled(true)) // axe is a script
+	b.scripts(true).look("second-officer").scripts(false) // axe is a script
 	s.as(identity.Custodian, "reviews").sees("原件损毁").until(`!document.querySelector("[value=approve]")`)
 	s.as(identity.Registrar, "reviews").click("[value=approve]")
 	s.wantRestored(t, s.as(identity.Custodian, "reviews").download("[action$=collect] button", "*.zip"), s.number+"/data/")

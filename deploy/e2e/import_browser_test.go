@@ -15,7 +15,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"dengbei/deploy/e2e/network"
@@ -138,8 +137,8 @@ func (x *importing) allowFolder() {
 
 // choose goes through the first two steps without JavaScript, which looking at a page needs.
 func (x *importing) choose() {
-	b := x.as(identity.Custodian, "imports/new").do(emulation.SetScriptExecutionDisabled(true))
-	defer b.do(emulation.SetScriptExecutionDisabled(false))
+	b := x.as(identity.Custodian, "imports/new").scripts(false)
+	defer b.scripts(true)
 	b.click(".folder").click(".folder").press("[name=catalogue]").click(".main").sees("请打开存放扫描件的文件夹").
 		press("#this-folder").click(".folder").click("#up").until(`document.querySelectorAll(":checked").length == 2`)
 	x.look("import-source").click(".main").sees(unknownHeading).sees("不能导入")

@@ -20,7 +20,6 @@ import (
 	"testing"
 	"time"
 
-	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"dengbei/deploy/e2e/network"
@@ -206,11 +205,7 @@ func (s *shift) downloadAndProve(t *testing.T, y *yearOfItems, id string) {
 		t.Errorf("dengbei-verify after one changed byte: %d, %s", status, out)
 	}
 
-	var printed []byte
-	s.as(identity.Registrant, "items/"+id+"/proof").sees(y.name).look("item-proof").do(chromedp.ActionFunc(func(ctx context.Context) (err error) {
-		printed, _, err = cdppage.PrintToPDF().WithPreferCSSPageSize(true).Do(ctx)
-		return err
-	}))
+	printed := s.as(identity.Registrant, "items/"+id+"/proof").sees(y.name).look("item-proof").get(chromedp.PrintToPDF(chromedp.PDFPreferCSSPageSize()))
 	if pages := len(regexp.MustCompile(`/Type /Page\b`).FindAll(printed, -1)); pages != 1 {
 		t.Errorf("the printed proof has %d pages; want one", pages)
 	}

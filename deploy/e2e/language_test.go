@@ -73,8 +73,11 @@ func (b *browser) readLanguage() *browser {
 		return b
 	}
 	var shown, forClerk string
-	network.Until(b.t, browserWait, "the page is read", func(context.Context) error { // a live page may be reloading
-		return b.try(chromedp.Evaluate(shownText, &shown), chromedp.Evaluate(clerkText, &forClerk))
+	network.Until(b.t, browserWait, "the page is read", func(context.Context) (err error) { // a live page may be reloading
+		if shown, err = b.try(chromedp.Evaluate[string](shownText)); err == nil {
+			forClerk, err = b.try(chromedp.Evaluate[string](clerkText))
+		}
+		return err
 	})
 	path, text, _ := strings.Cut(shown, "\n")
 	for line := range strings.Lines(forClerk) {

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	cdpnetwork "github.com/chromedp/cdproto/network"
-	"github.com/chromedp/chromedp"
 	"github.com/pquerna/otp/totp"
 
 	"dengbei/deploy/e2e/network"
@@ -199,7 +197,7 @@ func (n *consoleNetwork) sendSignIn(c *consoleCentre, who identity.Role) {
 	code, err := totp.GenerateCode(seed, time.Now().Add(30*time.Second)) // the present step may be the one that enrolled
 	must(n.t, err)
 
-	n.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(c.site+"/console/").
+	n.b.do(c.noSession()).open(c.site+"/console/").
 		fill("[name=account]", account, "[name=password]", password, "[name=code]", code)
 	n.submit(".main")
 }
@@ -207,11 +205,10 @@ func (n *consoleNetwork) sendSignIn(c *consoleCentre, who identity.Role) {
 // await is [walk.reload] for what takes seconds: it leaves the processors to the nodes meanwhile.
 func (n *consoleNetwork) await(c *consoleCentre, page, expression string) string {
 	n.t.Helper()
-	var got struct{ Value, Page string }
+	var got pageAnswer
 	var err error
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(time.Second) {
-		err = n.b.try(c.session(firstOfficer), chromedp.Navigate(c.site+"/console/"+page),
-			chromedp.Evaluate(`({Value: String((`+expression+`) || ""), Page: document.body.innerText})`, &got))
+		got, err = n.b.try(c.askPage(firstOfficer, page, expression))
 		if err == nil && got.Value != "" {
 			return got.Value
 		}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/pquerna/otp/totp"
 
 	"dengbei/node/client/launch"
@@ -39,7 +38,7 @@ func TestInstitutionSignIn(t *testing.T) {
 		return fmt.Sprintf("oidc: {issuer: 'http://%s', client_id: dengbei, secret_file: %q}\n", address, secret)
 	})
 	signedOut := func() *browser {
-		return w.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(c.site + "/console/records")
+		return w.b.do(c.noSession()).open(c.site + "/console/records")
 	}
 	code := func(role identity.Role) string {
 		code, err := totp.GenerateCode(c.factors[role][1], time.Now().Add(30*time.Second)) // the present step may have been used

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"github.com/pquerna/otp/totp"
@@ -350,7 +351,7 @@ func (w *walk) enrolOfficers(c *started) {
 
 // enrol uses an officer's link. A link of the set-up needs no password.
 func (w *walk) enrol(c *started, role identity.Role, link, old string) *browser {
-	w.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(link)
+	w.b.do(c.noSession()).open(link)
 	seed, password := w.look("enrol").text(`document.querySelector("#seed").innerText`), staff.NewPassword()
 	at := time.Now()
 	if c.factors[role] = [2]string{password, seed}; old != "" {
@@ -366,22 +367,41 @@ func (w *walk) enrol(c *started, role identity.Role, link, old string) *browser 
 
 // keepSession waits for a sign-in, and keeps its cookie as that of a role.
 func (w *walk) keepSession(c *started, role identity.Role) *browser {
-	return w.b.until(`document.querySelector("nav")`).do(chromedp.ActionFunc(func(ctx context.Context) error {
-		cookies, err := cdpnetwork.GetCookies().Do(ctx)
-		for _, cookie := range cookies {
-			if cookie.Name == officerCookie {
-				c.sessions[role] = cookie.Value
-			}
+	jar := w.b.until(`document.querySelector("nav")`).get(func(ctx context.Context, tab *chromedp.Target) (cdpnetwork.GetCookiesResult, error) {
+		return cdp.Call(ctx, tab, cdpnetwork.GetCookies, cdpnetwork.GetCookiesParams{})
+	})
+	for _, cookie := range jar.Cookies {
+		if cookie.Name == officerCookie {
+			c.sessions[role] = cookie.Value
 		}
-		return err
-	}))
+	}
+	return w.b
 }
 
 const officerCookie = "__Host-dengbei"
 
 // session gives the browser the cookie that an officer's own would have.
-func (c *started) session(role identity.Role) chromedp.Action {
-	return cdpnetwork.SetCookie(officerCookie, c.sessions[role]).WithURL(c.site + "/").WithSecure(true).WithHTTPOnly(true)
+func (c *started) session(role identity.Role) chromedp.Action[chromedp.Void] {
+	return cdpCommand(cdpnetwork.SetCookie,
+		cdpnetwork.SetCookieParams{Name: officerCookie, Value: c.sessions[role], URL: c.site + "/", Secure: new(true), HTTPOnly: new(true)})
+}
+
+// noSession takes that cookie away.
+func (c *started) noSession() chromedp.Action[chromedp.Void] {
+	return cdpCommand(cdpnetwork.DeleteCookies, cdpnetwork.DeleteCookiesParams{Name: officerCookie, URL: c.site})
+}
+
+// pageAnswer is the value of an expression, empty if it is false, and the text of the page that gave it.
+type pageAnswer struct{ Value, Page string }
+
+// askPage opens a page as an officer, and evaluates an expression there.
+func (c *started) askPage(role identity.Role, page, expression string) chromedp.Action[pageAnswer] {
+	return func(ctx context.Context, tab *chromedp.Target) (pageAnswer, error) {
+		if _, err := chromedp.Steps(c.session(role), chromedp.Navigate(c.site+"/console/"+page))(ctx, tab); err != nil {
+			return pageAnswer{}, err
+		}
+		return chromedp.Evaluate[pageAnswer](`({Value: String((`+expression+`) || ""), Page: document.body.innerText})`)(ctx, tab)
+	}
 }
 
 func (w *walk) as(c *started, role identity.Role, page string) *browser {
@@ -392,10 +412,9 @@ func (w *walk) as(c *started, role identity.Role, page string) *browser {
 // reload opens a page until an expression is true there, and returns its value. A live page may reload itself meanwhile.
 func (w *walk) reload(c *started, role identity.Role, page, expression string) string {
 	w.t.Helper()
-	var got struct{ Value, Page string }
-	network.Until(w.t, 2*time.Minute, expression, func(context.Context) error {
-		err := w.b.try(c.session(role), chromedp.Navigate(c.site+"/console/"+page),
-			chromedp.Evaluate(`({Value: String((`+expression+`) || ""), Page: document.body.innerText})`, &got))
+	var got pageAnswer
+	network.Until(w.t, 2*time.Minute, expression, func(context.Context) (err error) {
+		got, err = w.b.try(c.askPage(role, page, expression))
 		if err == nil && got.Value == "" {
 			err = errors.New(got.Page)
 		}

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	cdpnetwork "github.com/chromedp/cdproto/network"
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -96,18 +95,16 @@ func (s *formLog) recordForms(b *browser) {
 		if (!form.reported) reportForm(new URL(form.getAttribute("action") ?? "", location).href);
 		form.reported = true;
 	}, true)`
-	chromedp.ListenTarget(b.ctx, func(event any) {
+	must(b.t, chromedp.Listen(b.ctx, func(event any) {
 		if e, ok := event.(*runtime.EventBindingCalled); ok {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			action, _ := url.Parse(e.Payload) // the browser has written it
 			s.sent = append(s.sent, action)
 		}
-	})
-	b.do(runtime.AddBinding("reportForm"), chromedp.ActionFunc(func(ctx context.Context) error {
-		_, err := cdppage.AddScriptToEvaluateOnNewDocument(script).Do(ctx)
-		return err
 	}))
+	b.do(cdpCommand(runtime.AddBinding, runtime.AddBindingParams{Name: "reportForm"}),
+		cdpCommand(cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{Source: script}))
 }
 
 func (s *formLog) submitted() []*url.URL {
@@ -302,7 +299,7 @@ func (s *smallCounty) keepGuard(*testing.T) {
 
 // openAsStranger opens a link in a browser where nobody is signed in.
 func (s *smallCounty) openAsStranger(link string) *browser {
-	return s.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(s.county.site)).open(link)
+	return s.b.do(s.county.noSession()).open(link)
 }
 
 // signIn sends the open enrolment form with a new password and a seed's code, and keeps the session.

@@ -107,8 +107,7 @@ func (s *shift) manyFiles(t *testing.T, site string) map[string]string {
 	limit := browserWait + time.Duration(count)*30*time.Millisecond
 	s.b.open(site+"hand-in").choose("#folder", dir)
 	network.Until(t, limit, "the browser has listed the folder", func(context.Context) error {
-		var chosen string
-		err := s.b.try(chromedp.Evaluate(`document.querySelector("#chosen").innerText`, &chosen))
+		chosen, err := s.b.try(chromedp.Evaluate[string](`document.querySelector("#chosen").innerText`))
 		if err == nil && !strings.Contains(chosen, fmt.Sprint(count, " 个文件")) {
 			err = fmt.Errorf("the page says %q", chosen)
 		}
@@ -117,8 +116,7 @@ func (s *shift) manyFiles(t *testing.T, site string) map[string]string {
 	s.b.fill("[name=secrecy]", "GK").press(".main")
 	var faults string
 	network.Until(t, limit, "the folder is received", func(context.Context) error {
-		var state string
-		err := s.b.try(chromedp.Evaluate(`location.pathname.includes("/submissions/") ? "received" : "at " + document.querySelector("#faults").innerText`, &state))
+		state, err := s.b.try(chromedp.Evaluate[string](`location.pathname.includes("/submissions/") ? "received" : "at " + document.querySelector("#faults").innerText`))
 		if faults = strings.TrimPrefix(state, "at "); err == nil && faults == "" {
 			err = errors.New("still sending")
 		}

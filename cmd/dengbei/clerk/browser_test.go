@@ -19,7 +19,7 @@ import (
 )
 
 // browse starts a real browser without a window. DENGBEI_SCREENSHOTS names a directory for pictures of what it shows.
-func browse(t *testing.T, width, height int64) (ctx context.Context, picture func(name string) chromedp.Action) {
+func browse(t *testing.T, width, height int64) (ctx context.Context, picture func(name string) chromedp.Action[chromedp.Void]) {
 	t.Helper()
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -57,18 +57,18 @@ func browse(t *testing.T, width, height int64) (ctx context.Context, picture fun
 	t.Cleanup(stop)
 	ctx, stop = chromedp.NewContext(ctx)
 	t.Cleanup(stop)
-	if err := chromedp.Run(ctx, chromedp.EmulateViewport(width, height)); err != nil {
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, height)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { chromedp.Cancel(ctx) }) // waits until the browser has left its directory
-	return ctx, func(name string) chromedp.Action {
-		return chromedp.ActionFunc(func(ctx context.Context) error {
+	return ctx, func(name string) chromedp.Action[chromedp.Void] {
+		return chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
 			dir := os.Getenv("DENGBEI_SCREENSHOTS")
 			if dir == "" {
 				return nil
 			}
-			var png []byte
-			if err := chromedp.FullScreenshot(&png, 100).Do(ctx); err != nil {
+			png, err := chromedp.FullScreenshot(100)(ctx, tab)
+			if err != nil {
 				return err
 			}
 			return os.WriteFile(filepath.Join(dir, name+".png"), png, 0o644)
@@ -99,34 +99,39 @@ func TestClerkPacksAFolder(t *testing.T) {
 			if err := os.Symlink("会议纪要.txt", link); err != nil {
 				t.Fatal(err)
 			}
-			var sideways bool
-			fits := chromedp.Evaluate(`document.documentElement.scrollWidth > document.documentElement.clientWidth`, &sideways)
-			check := func(name string) chromedp.Action {
-				return chromedp.Tasks{picture(screen.name + "-" + name), fits, chromedp.ActionFunc(func(context.Context) error {
+			check := func(name string) chromedp.Action[chromedp.Void] {
+				return chromedp.Steps(picture(screen.name+"-"+name), chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
+					sideways, err := chromedp.Evaluate[bool](`document.documentElement.scrollWidth > document.documentElement.clientWidth`)(ctx, tab)
 					if sideways {
 						t.Errorf("the page %s has to be moved sideways", name)
 					}
-					return nil
-				})}
+					return err
+				}))
 			}
 			var made, forms string
 			walk, stop := context.WithTimeout(ctx, time.Minute)
 			defer stop()
-			err := chromedp.Run(walk,
+			err := chromedp.Do(walk,
 				chromedp.Navigate(address+"?dir="+filepath.Dir(dir)),
 				chromedp.Click(`//a[text()="2025年收文"]`), chromedp.WaitVisible(`//p[contains(.,"1 个子文件夹")]`), check("1-folder"),
-				chromedp.Click(`//button[text()="打包这个文件夹"]`), chromedp.WaitVisible(`[name=unit]`, chromedp.ByQuery),
-				chromedp.SendKeys(`[name=unit]`, "市民政局", chromedp.ByQuery), chromedp.SendKeys(`[name=year]`, "2025", chromedp.ByQuery), check("2-slip"),
-				chromedp.Click(`//button[text()="开始打包"]`), chromedp.WaitVisible(`.stops`, chromedp.ByQuery), check("3-mend"),
-				chromedp.ActionFunc(func(context.Context) error { return os.Remove(link) }),
-				chromedp.Click(`//button[contains(.,"已处理")]`), chromedp.WaitVisible(`.good`, chromedp.ByQuery), check("4-made"),
-				chromedp.Text(`.good`, &made, chromedp.ByQuery),
-				chromedp.Click(`//a[contains(.,"打开表格")]`), chromedp.WaitVisible(`#transfer`, chromedp.ByQuery), check("5-forms"),
-				chromedp.Text(`#transfer`, &forms, chromedp.ByQuery),
+				chromedp.Click(`//button[text()="打包这个文件夹"]`), chromedp.WaitVisible(chromedp.CSS(`[name=unit]`)),
+				chromedp.SendKeys(chromedp.CSS(`[name=unit]`), "市民政局"), chromedp.SendKeys(chromedp.CSS(`[name=year]`), "2025"), check("2-slip"),
+				chromedp.Click(`//button[text()="开始打包"]`), chromedp.WaitVisible(chromedp.CSS(`.stops`)), check("3-mend"),
+				chromedp.Func(func(context.Context, *chromedp.Target) error { return os.Remove(link) }),
+				chromedp.Click(`//button[contains(.,"已处理")]`), chromedp.WaitVisible(chromedp.CSS(`.good`)), check("4-made"),
 			)
+			if err == nil {
+				made, err = chromedp.Run(walk, chromedp.Text(chromedp.CSS(`.good`)))
+			}
+			if err == nil {
+				err = chromedp.Do(walk, chromedp.Click(`//a[contains(.,"打开表格")]`), chromedp.WaitVisible(chromedp.ID("transfer")), check("5-forms"))
+			}
+			if err == nil {
+				forms, err = chromedp.Run(walk, chromedp.Text(chromedp.ID("transfer")))
+			}
 			if err != nil {
-				var where, text string
-				_ = chromedp.Run(ctx, chromedp.Location(&where), chromedp.Text("body", &text)) // what it hangs at, if the browser still tells
+				where, _ := chromedp.Run(ctx, chromedp.Location()) // what it hangs at, if the browser still tells
+				text, _ := chromedp.Run(ctx, chromedp.Text(chromedp.CSS("body")))
 				t.Fatalf("%v\nat %s\n%s", err, where, text)
 			}
 			if !strings.Contains(made, dir+"-移交包") || !strings.Contains(forms, "市民政局") {
