@@ -227,18 +227,19 @@ func (x *ImportChangeCounts) GetStaffWork() uint64 {
 
 // ImportChange is how a row and its files differed from a registered item when the plan was made.
 type ImportChange struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Item           string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`                                              // ID
-	Fields         []*ImportFieldChange   `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`                                          // that only the source has changed
-	ShortensTerm   bool                   `protobuf:"varint,3,opt,name=shortens_term,json=shortensTerm,proto3" json:"shortens_term,omitempty"`         // the item may be due for destruction earlier
-	Files          bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                           // they differ
-	LastScan       string                 `protobuf:"bytes,5,opt,name=last_scan,json=lastScan,proto3" json:"last_scan,omitempty"`                      // ID of the item's newest scan, which other files would replace unless scanned_by_staff
-	Corrections    uint32                 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                               // that the item had
-	TradeSecret    bool                   `protobuf:"varint,7,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`            // the item is one, or would become one
-	Kept           []*ImportFieldChange   `protobuf:"bytes,8,rep,name=kept,proto3" json:"kept,omitempty"`                                              // fields that staff have corrected, which stay
-	ScannedByStaff bool                   `protobuf:"varint,9,opt,name=scanned_by_staff,json=scannedByStaff,proto3" json:"scanned_by_staff,omitempty"` // since the source last gave files; that scan stays
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Item                string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`                                                                      // ID
+	Fields              []*ImportFieldChange   `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`                                                                  // that only the source has changed
+	ShortensTerm        bool                   `protobuf:"varint,3,opt,name=shortens_term,json=shortensTerm,proto3" json:"shortens_term,omitempty"`                                 // the item may be due for destruction earlier
+	Files               bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                                                   // they differ
+	LastScan            string                 `protobuf:"bytes,5,opt,name=last_scan,json=lastScan,proto3" json:"last_scan,omitempty"`                                              // ID of the item's newest scan, which other files would replace unless scanned_by_staff
+	Corrections         uint32                 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                                                       // that the item had
+	TradeSecret         bool                   `protobuf:"varint,7,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`                                    // the item is one, or would become one
+	Kept                []*ImportFieldChange   `protobuf:"bytes,8,rep,name=kept,proto3" json:"kept,omitempty"`                                                                      // fields that staff have corrected, which stay
+	ScannedByStaff      bool                   `protobuf:"varint,9,opt,name=scanned_by_staff,json=scannedByStaff,proto3" json:"scanned_by_staff,omitempty"`                         // it has pages by staff, which stay
+	OnlyNewShortensTerm *bool                  `protobuf:"varint,10,opt,name=only_new_shortens_term,json=onlyNewShortensTerm,proto3,oneof" json:"only_new_shortens_term,omitempty"` // shortens_term without the values that the item has had before
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ImportChange) Reset() {
@@ -330,6 +331,13 @@ func (x *ImportChange) GetKept() []*ImportFieldChange {
 func (x *ImportChange) GetScannedByStaff() bool {
 	if x != nil {
 		return x.ScannedByStaff
+	}
+	return false
+}
+
+func (x *ImportChange) GetOnlyNewShortensTerm() bool {
+	if x != nil && x.OnlyNewShortensTerm != nil {
+		return *x.OnlyNewShortensTerm
 	}
 	return false
 }
@@ -3463,7 +3471,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x0ereplaced_scans\x18\x06 \x01(\x04R\rreplacedScans\x12\x16\n" +
 	"\x06digest\x18\a \x01(\tR\x06digest\x12\x1d\n" +
 	"\n" +
-	"staff_work\x18\b \x01(\x04R\tstaffWork\"\xdd\x02\n" +
+	"staff_work\x18\b \x01(\x04R\tstaffWork\"\xb2\x03\n" +
 	"\fImportChange\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12:\n" +
 	"\x06fields\x18\x02 \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x06fields\x12#\n" +
@@ -3473,7 +3481,10 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\vcorrections\x18\x06 \x01(\rR\vcorrections\x12!\n" +
 	"\ftrade_secret\x18\a \x01(\bR\vtradeSecret\x126\n" +
 	"\x04kept\x18\b \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x04kept\x12(\n" +
-	"\x10scanned_by_staff\x18\t \x01(\bR\x0escannedByStaff\"\x9f\x01\n" +
+	"\x10scanned_by_staff\x18\t \x01(\bR\x0escannedByStaff\x128\n" +
+	"\x16only_new_shortens_term\x18\n" +
+	" \x01(\bH\x00R\x13onlyNewShortensTerm\x88\x01\x01B\x19\n" +
+	"\x17_only_new_shortens_term\"\x9f\x01\n" +
 	"\x11ImportFieldChange\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
@@ -3937,6 +3948,7 @@ func file_node_nodepb_import_proto_init() {
 	file_node_nodepb_message_proto_init()
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_viewer_proto_init()
+	file_node_nodepb_import_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -3957,20 +3957,21 @@ type Submission struct {
 	Outstanding      *Outstanding           `protobuf:"bytes,60,opt,name=outstanding,proto3" json:"outstanding,omitempty"` // of an announced one
 	Scope            string                 `protobuf:"bytes,80,opt,name=scope,proto3" json:"scope,omitempty"`             // of the unit; the most urgent are worked at first
 	Batch            string                 `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`
-	Packages         []*SubmittedPackage    `protobuf:"bytes,100,rep,name=packages,proto3" json:"packages,omitempty"`                                 // by record, if asked for
-	Note             string                 `protobuf:"bytes,101,opt,name=note,proto3" json:"note,omitempty"`                                         // to the officer; with the packages
-	Series           string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                     // name of the series that it is a version of
-	Handover         *RegisteredHandover    `protobuf:"bytes,210,opt,name=handover,proto3" json:"handover,omitempty"`                                 // of a registered one; with the packages
-	ReceiptNumber    string                 `protobuf:"bytes,230,opt,name=receipt_number,json=receiptNumber,proto3" json:"receipt_number,omitempty"`  // twelve digits that stand for the beginning of the ID
-	Contents         *Contents              `protobuf:"bytes,231,opt,name=contents,proto3" json:"contents,omitempty"`                                 // if asked for, and they can be read
-	ArchiveName      string                 `protobuf:"bytes,232,opt,name=archive_name,json=archiveName,proto3" json:"archive_name,omitempty"`        // at the receipt; empty if the centre has none
-	DeciderName      string                 `protobuf:"bytes,233,opt,name=decider_name,json=deciderName,proto3" json:"decider_name,omitempty"`        // at the decision
-	OpenChecks       []string               `protobuf:"bytes,234,rep,name=open_checks,json=openChecks,proto3" json:"open_checks,omitempty"`           // that nobody had settled when it was accepted
-	Acknowledgement  string                 `protobuf:"bytes,235,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                   // why the officer accepted it all the same
-	Unsettled        []*UnsettledCheck      `protobuf:"bytes,236,rep,name=unsettled,proto3" json:"unsettled,omitempty"`                               // of an inspected one, if asked for
-	Replaces         bool                   `protobuf:"varint,237,opt,name=replaces,proto3" json:"replaces,omitempty"`                                // with unsettled: it amends a registered record
-	OpenQuestions    uint32                 `protobuf:"varint,238,opt,name=open_questions,json=openQuestions,proto3" json:"open_questions,omitempty"` // secrecy findings that wait for an officer
-	Items            uint64                 `protobuf:"varint,239,opt,name=items,proto3" json:"items,omitempty"`                                      // 件, if asked for; 0 = not known, as before the inspection has passed it
+	Packages         []*SubmittedPackage    `protobuf:"bytes,100,rep,name=packages,proto3" json:"packages,omitempty"`                                   // by record, if asked for
+	Note             string                 `protobuf:"bytes,101,opt,name=note,proto3" json:"note,omitempty"`                                           // to the officer; with the packages
+	Series           string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                       // name of the series that it is a version of
+	Handover         *RegisteredHandover    `protobuf:"bytes,210,opt,name=handover,proto3" json:"handover,omitempty"`                                   // of a registered one; with the packages
+	ReceiptNumber    string                 `protobuf:"bytes,230,opt,name=receipt_number,json=receiptNumber,proto3" json:"receipt_number,omitempty"`    // twelve digits that stand for the beginning of the ID
+	Contents         *Contents              `protobuf:"bytes,231,opt,name=contents,proto3" json:"contents,omitempty"`                                   // if asked for, and they can be read
+	ArchiveName      string                 `protobuf:"bytes,232,opt,name=archive_name,json=archiveName,proto3" json:"archive_name,omitempty"`          // at the receipt; empty if the centre has none
+	DeciderName      string                 `protobuf:"bytes,233,opt,name=decider_name,json=deciderName,proto3" json:"decider_name,omitempty"`          // at the decision
+	OpenChecks       []string               `protobuf:"bytes,234,rep,name=open_checks,json=openChecks,proto3" json:"open_checks,omitempty"`             // that nobody had settled when it was accepted
+	Acknowledgement  string                 `protobuf:"bytes,235,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                     // why the officer accepted it all the same
+	Unsettled        []*UnsettledCheck      `protobuf:"bytes,236,rep,name=unsettled,proto3" json:"unsettled,omitempty"`                                 // of an inspected one, if asked for
+	Replaces         bool                   `protobuf:"varint,237,opt,name=replaces,proto3" json:"replaces,omitempty"`                                  // with unsettled: it amends a registered record
+	OpenQuestions    uint32                 `protobuf:"varint,238,opt,name=open_questions,json=openQuestions,proto3" json:"open_questions,omitempty"`   // secrecy findings that wait for an officer
+	Items            uint64                 `protobuf:"varint,239,opt,name=items,proto3" json:"items,omitempty"`                                        // 件, if asked for; 0 = not known, as before the inspection has passed it
+	EarlierReasons   []string               `protobuf:"bytes,240,rep,name=earlier_reasons,json=earlierReasons,proto3" json:"earlier_reasons,omitempty"` // why an officer has returned or refused it, before it was sent again unchanged
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4290,6 +4291,13 @@ func (x *Submission) GetItems() uint64 {
 		return x.Items
 	}
 	return 0
+}
+
+func (x *Submission) GetEarlierReasons() []string {
+	if x != nil {
+		return x.EarlierReasons
+	}
+	return nil
 }
 
 // Outstanding is what an announced submission lacks.
@@ -12176,7 +12184,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\xa8\v\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xd2\v\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -12230,7 +12238,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tunsettled\x18\xec\x01 \x03(\v2\x1f.dengbei.node.v1.UnsettledCheckR\tunsettled\x12\x1b\n" +
 	"\breplaces\x18\xed\x01 \x01(\bR\breplaces\x12&\n" +
 	"\x0eopen_questions\x18\xee\x01 \x01(\rR\ropenQuestions\x12\x15\n" +
-	"\x05items\x18\xef\x01 \x01(\x04R\x05items\"\x99\x01\n" +
+	"\x05items\x18\xef\x01 \x01(\x04R\x05items\x12(\n" +
+	"\x0fearlier_reasons\x18\xf0\x01 \x03(\tR\x0eearlierReasons\"\x99\x01\n" +
 	"\vOutstanding\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +

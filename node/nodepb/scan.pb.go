@@ -111,6 +111,7 @@ type NewScan struct {
 	Replaces      bool                   `protobuf:"varint,2,opt,name=replaces,proto3" json:"replaces,omitempty"` // it takes the place of the item's files so far, and else follows them
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	Files         []*ItemFile            `protobuf:"bytes,4,rep,name=files,proto3" json:"files,omitempty"` // in the byte order of their paths
+	Page          *PageChange            `protobuf:"bytes,5,opt,name=page,proto3" json:"page,omitempty"`   // instead of replaces: the item keeps its other files
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +174,74 @@ func (x *NewScan) GetFiles() []*ItemFile {
 	return nil
 }
 
+func (x *NewScan) GetPage() *PageChange {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+// PageChange changes one of an item's present files. The node makes a replacing scan of the result.
+type PageChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`                           // replace or insert, with one file; or remove, with none
+	Position      uint32                 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`                      // of the file in reading order, from 1. An inserted one gets that position
+	SeenSha256    string                 `protobuf:"bytes,3,opt,name=seen_sha256,json=seenSha256,proto3" json:"seen_sha256,omitempty"` // hex, of the file that the caller has seen there; empty = not compared
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PageChange) Reset() {
+	*x = PageChange{}
+	mi := &file_node_nodepb_scan_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PageChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PageChange) ProtoMessage() {}
+
+func (x *PageChange) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_scan_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PageChange.ProtoReflect.Descriptor instead.
+func (*PageChange) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_scan_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *PageChange) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *PageChange) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *PageChange) GetSeenSha256() string {
+	if x != nil {
+		return x.SeenSha256
+	}
+	return ""
+}
+
 type AddScanReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Submission    string                 `protobuf:"bytes,1,opt,name=submission,proto3" json:"submission,omitempty"` // ID, hex
@@ -182,7 +251,7 @@ type AddScanReply struct {
 
 func (x *AddScanReply) Reset() {
 	*x = AddScanReply{}
-	mi := &file_node_nodepb_scan_proto_msgTypes[2]
+	mi := &file_node_nodepb_scan_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -194,7 +263,7 @@ func (x *AddScanReply) String() string {
 func (*AddScanReply) ProtoMessage() {}
 
 func (x *AddScanReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_scan_proto_msgTypes[2]
+	mi := &file_node_nodepb_scan_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -207,7 +276,7 @@ func (x *AddScanReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddScanReply.ProtoReflect.Descriptor instead.
 func (*AddScanReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_scan_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_scan_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *AddScanReply) GetSubmission() string {
@@ -225,12 +294,19 @@ const file_node_nodepb_scan_proto_rawDesc = "" +
 	"\x0eAddScanRequest\x12.\n" +
 	"\x04scan\x18\x01 \x01(\v2\x18.dengbei.node.v1.NewScanH\x00R\x04scan\x12\x14\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04dataB\x06\n" +
-	"\x04part\"\x82\x01\n" +
+	"\x04part\"\xb3\x01\n" +
 	"\aNewScan\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x1a\n" +
 	"\breplaces\x18\x02 \x01(\bR\breplaces\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12/\n" +
-	"\x05files\x18\x04 \x03(\v2\x19.dengbei.node.v1.ItemFileR\x05files\".\n" +
+	"\x05files\x18\x04 \x03(\v2\x19.dengbei.node.v1.ItemFileR\x05files\x12/\n" +
+	"\x04page\x18\x05 \x01(\v2\x1b.dengbei.node.v1.PageChangeR\x04page\"a\n" +
+	"\n" +
+	"PageChange\x12\x16\n" +
+	"\x06action\x18\x01 \x01(\tR\x06action\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\rR\bposition\x12\x1f\n" +
+	"\vseen_sha256\x18\x03 \x01(\tR\n" +
+	"seenSha256\".\n" +
 	"\fAddScanReply\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\tR\n" +
@@ -251,23 +327,25 @@ func file_node_nodepb_scan_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_scan_proto_rawDescData
 }
 
-var file_node_nodepb_scan_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_node_nodepb_scan_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_node_nodepb_scan_proto_goTypes = []any{
 	(*AddScanRequest)(nil), // 0: dengbei.node.v1.AddScanRequest
 	(*NewScan)(nil),        // 1: dengbei.node.v1.NewScan
-	(*AddScanReply)(nil),   // 2: dengbei.node.v1.AddScanReply
-	(*ItemFile)(nil),       // 3: dengbei.node.v1.ItemFile
+	(*PageChange)(nil),     // 2: dengbei.node.v1.PageChange
+	(*AddScanReply)(nil),   // 3: dengbei.node.v1.AddScanReply
+	(*ItemFile)(nil),       // 4: dengbei.node.v1.ItemFile
 }
 var file_node_nodepb_scan_proto_depIdxs = []int32{
 	1, // 0: dengbei.node.v1.AddScanRequest.scan:type_name -> dengbei.node.v1.NewScan
-	3, // 1: dengbei.node.v1.NewScan.files:type_name -> dengbei.node.v1.ItemFile
-	0, // 2: dengbei.node.v1.ItemScans.Add:input_type -> dengbei.node.v1.AddScanRequest
-	2, // 3: dengbei.node.v1.ItemScans.Add:output_type -> dengbei.node.v1.AddScanReply
-	3, // [3:4] is the sub-list for method output_type
-	2, // [2:3] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	4, // 1: dengbei.node.v1.NewScan.files:type_name -> dengbei.node.v1.ItemFile
+	2, // 2: dengbei.node.v1.NewScan.page:type_name -> dengbei.node.v1.PageChange
+	0, // 3: dengbei.node.v1.ItemScans.Add:input_type -> dengbei.node.v1.AddScanRequest
+	3, // 4: dengbei.node.v1.ItemScans.Add:output_type -> dengbei.node.v1.AddScanReply
+	4, // [4:5] is the sub-list for method output_type
+	3, // [3:4] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_scan_proto_init() }
@@ -287,7 +365,7 @@ func file_node_nodepb_scan_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_scan_proto_rawDesc), len(file_node_nodepb_scan_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
