@@ -25,7 +25,7 @@ func nodeGroups() []group {
 		{"network", []string{"gossip", "witness", "reach", "corroboration", "checkpoint", "cluster", "upgrade", "witnessing", "integrity", "offsite"}},
 		{"holdings", []string{"clamd", "inspection", "scheduling", "visibility", "recordinfo", "suspect", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
-		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "continuity", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
+		{"accession", []string{"pagecount", "importfolder", "importplan", "importreport", "exclusion", "continuity", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
 		{"access", []string{"dispatch", "verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
@@ -76,7 +76,7 @@ func nodeArrows() map[string][]string {
 	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/inspection/delivery"}
 	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", render + "/office", render + "/textdiff", render + "/tiff", "registry/...",
 		render + "/pdffonts"}
-	table["node/internal/accession/importplan"] = append(table["node/internal/accession/importplan"], render+"/tiff") // it counts pages
+	table["node/internal/accession/pagecount"] = []string{render + "/tiff"}
 	table[render+"/pdffonts"] = nil
 	table[render+"/tiff"] = nil
 	table[render+"/ofd"] = []string{render + "/fonts", "registry/..."}
