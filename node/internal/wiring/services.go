@@ -184,7 +184,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
 		Exclusions: s.Exclusions, Amendments: s.Amendments, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
-		Continuity: s.Continuity,
+		Continuity: s.Continuity, Lists: s.Lists,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }

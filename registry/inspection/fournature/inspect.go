@@ -79,6 +79,9 @@ type Package struct {
 	KeptOut []KeptOutFile
 	// Continued are the lines that an officer is told or asked about because of their earlier versions.
 	Continued []ContinuedItem
+
+	// Shortened are the items that new scans would leave with too few pages.
+	Shortened []ShortenedItem
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
 	// blanks; "" if there is none. With it may come an error matching [ErrUnread] or [ErrCodeInUse], which are findings; any other ends
 	// the inspection. Nil: nobody here has a registry.

@@ -67,6 +67,7 @@ func (in *inspection) presence(i *ItemResult) {
 			i.find("file_empty", Warn, e.record, e.file.Path, nil)
 		}
 	}
+	in.noteShortened(i)
 
 	for _, f := range in.unidentified {
 		if i.lacksCaveat(f) || in.lists(i.ID, f.Code) {

@@ -55,14 +55,23 @@ type submittedView struct {
 }
 
 func scanCommand(a *cli.App) *cobra.Command {
-	scan := &nodepb.NewScan{}
+	scan, page := &nodepb.NewScan{}, pageFlags{}
 	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
 		Use:   "scan ID FILE... --reason TEXT",
 		Short: "submit a new scan of an item; a registrar accepts it",
 		Long: `Submit files as further pages of an item in the archive's custody (补充扫描), or with --replace in the place of all its files (重新扫描).
 They are inspected like any submission, and registered once a registrar other than you has accepted them. The item keeps its ID and its
-old files. Readers of an opened item get the new scan only after its own opening review.`,
-		Args: cobra.MatchAll(cobra.MinimumNArgs(2), func(cmd *cobra.Command, args []string) error { return oneID(cmd, args[:1]) }),
+old files. Readers of an opened item get the new scan only after its own opening review.
+
+To change one page and keep the others, give --replace-page or --insert-page with one file, or --remove-page with none. A page is one of
+the item's present files, counted from 1 in reading order.`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if err := page.filesWanted(cmd)(cmd, args); err != nil {
+				return err
+			}
+			scan.Page = page.change(cmd)
+			return oneID(cmd, args[:1])
+		},
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		scan.Item = args[0]
 		paths := slices.SortedFunc(slices.Values(args[1:]), func(a, b string) int { return strings.Compare(filepath.Base(a), filepath.Base(b)) })
@@ -85,5 +94,6 @@ old files. Readers of an opened item get the new scan only after its own opening
 	})
 	cmd.Flags().StringVar(&scan.Reason, "reason", "", "the `REASON` (required)")
 	cmd.Flags().BoolVar(&scan.Replaces, "replace", false, "the files take the place of all that the item has")
+	page.add(cmd)
 	return cmd
 }

@@ -29,9 +29,11 @@ func addScan(r *Request) error {
 	r.fact(s, "item.id", x.GetId())
 
 	f := r.form()
-	mode := f.Select("scan_mode", "", widget.Required, words(r, "scan_mode", "replace", "add"))
-	files := f.Files("scan_files")
-	scan := &nodepb.NewScan{Item: x.GetId(), Replaces: mode == "replace", Reason: f.Text("reason", "", widget.Required)}
+	mode := f.Select("scan_mode", "", widget.Required, words(r, "scan_mode", scanModes(x)...))
+	scan := &nodepb.NewScan{Item: x.GetId(), Replaces: mode == "replace", Page: pageChange(r, f, x, mode)}
+	files := f.Files("scan_files", widget.Optional)
+	checkScanFiles(f, scan.GetPage(), len(files))
+	scan.Reason = f.Text("reason", "", widget.Required)
 	if !f.Accepted() {
 		return nil
 	}

@@ -246,9 +246,11 @@ func (f *Form) File(name string, n Need) File {
 	return file
 }
 
-// Files is an upload of one or more, in any order. All but the first come under the field's name, a slash and a number.
-func (f *Form) Files(name string) []File {
-	files := []File{f.File(name, Required)}
+// Files is an upload of several, in any order. All but the first come under the field's name, a slash and a number.
+func (f *Form) Files(name string, n Need) (files []File) {
+	if first := f.File(name, n); first.Name != "" {
+		files = append(files, first)
+	}
 	f.Fields[len(f.Fields)-1].Multiple = true
 	for key, file := range f.in.Files {
 		if strings.HasPrefix(key, name+"/") {

@@ -24,6 +24,7 @@ import (
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/inspection"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/incident"
@@ -69,6 +70,7 @@ type Pipeline struct {
 	incidents  *incident.Reporter
 	outbox     *ledger.Outbox
 	files      *filelist.Lists
+	lists      *itemlist.Lists
 	exclusions *exclusion.Service
 	amendments *amendment.Service
 	continuity *continuity.Service
@@ -136,6 +138,7 @@ type PipelineConfig struct {
 	Repositories *storage.Repositories
 	Documents    *filestore.Documents
 	Files        *filelist.Lists
+	Lists        *itemlist.Lists
 	Exclusions   *exclusion.Service
 	Amendments   *amendment.Service
 	Continuity   *continuity.Service // may be nil
@@ -154,7 +157,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
 		exclusions: c.Exclusions, amendments: c.Amendments, continuity: c.Continuity, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
-		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
+		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{}, lists: c.Lists,
 	}
 	if c.Node.Viewer.Tesseract != "" {
 		d.OCR = c.OCR
@@ -605,6 +608,9 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 		return nil, err
 	}
 	p.Continued = d.continuedItems(ctx, id, sub)
+	if p.Shortened, err = d.shortenedItems(ctx, id, sub); err != nil {
+		return nil, err
+	}
 	p.Registered = d.files.Registered(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
 	options.CaseYears, options.NameUnread = d.cfg.CaseDeadlineYears, true

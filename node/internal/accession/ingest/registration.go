@@ -329,7 +329,8 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 		}
 	}
 	if errors.Is(cause, recordinfo.ErrOvertaken) {
-		const text = "这一件在此期间另有新扫描件，为免将其替换，请重新生成导入方案 The item has got another scan meanwhile, which this would replace: plan the import again"
+		const text = "这一件的扫描件在此期间有了变动，请按现有文件重新办理，或重新生成导入方案 " +
+			"The item's scans have changed meanwhile: change the page again, or plan the import again"
 		if d.TurnBack(id, "system", intake.Reason{Item: ReasonOvertaken, Record: -1, Text: text}) == nil {
 			return
 		}

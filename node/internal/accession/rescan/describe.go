@@ -30,7 +30,7 @@ func describe(ctx context.Context, b Batch, items []scannedItem) (*intake.Submis
 	var rows []delivery.Item
 	for i, scan := range b.Scans {
 		rows = append(rows, rowOf(scan, items[i], b))
-		record.Files = append(record.Files, scan.Files...)
+		record.Files = append(record.Files, items[i].files...)
 	}
 	catalogue, columns := delivery.WriteImported(cataloguePath, rows)
 	record.Files = append(record.Files, intake.File{
@@ -57,13 +57,14 @@ func describe(ctx context.Context, b Batch, items []scannedItem) (*intake.Submis
 	if err != nil {
 		return nil, nil, fmt.Errorf("read back the catalogue of new scans: %w", err)
 	}
-	sub.Records[0].Metadata = found.Metadata
+	isOfItemAlone := func(e intake.Element) bool { return e.Name == itemlist.MergedWithElement } // it may be long
+	sub.Records[0].Metadata = slices.DeleteFunc(found.Metadata, isOfItemAlone)
 	recordinfo.MarkScans(sub, b.Record, b.ordinals(), b.By)
 	return sub, catalogue, nil
 }
 
 func modeOf(scan Scan) string {
-	if scan.Replaces {
+	if scan.Replaces || scan.isComposed() {
 		return itemlist.ScanReplaces
 	}
 	return itemlist.ScanAdds
@@ -75,7 +76,7 @@ func titleOf(scan Scan, of scannedItem) string {
 
 // rowOf names the item by its ID, since its description may be corrected. Terms and labels are repeated for whoever has only this record.
 func rowOf(scan Scan, of scannedItem, b Batch) (row delivery.Item) {
-	for _, f := range scan.Files {
+	for _, f := range of.files {
 		row.Files = append(row.Files, f.Path)
 	}
 	add := func(name, value string) {
@@ -88,7 +89,11 @@ func rowOf(scan Scan, of scannedItem, b Batch) (row delivery.Item) {
 	add("扫描自", of.ID.String())
 	add(itemlist.ScanModeElement, modeOf(scan))
 	add(itemlist.ScanReasonElement, b.Reason)
-	if b.FromSource {
+	switch {
+	case b.FromSource && scan.isComposed():
+		add(itemlist.ScanOriginElement, itemlist.ScanMerged)
+		add(itemlist.MergedWithElement, itemlist.FormatMergedWith(scan.Files, of.files))
+	case b.FromSource:
 		add(itemlist.ScanOriginElement, itemlist.ScanFromSource)
 	}
 	add("扫描次序", strconv.Itoa(of.earlier+1)) // so the same files can come again after a cancellation

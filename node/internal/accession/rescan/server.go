@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -37,9 +37,8 @@ func (s Server) Add(stream nodepb.ItemScans_AddServer) error {
 	}
 	scan, sizes := Scan{Ordinal: id.Ordinal, Replaces: req.GetReplaces()}, map[string]int64{}
 	for i, f := range req.GetFiles() {
-		sha256, err1 := digest.Parse(f.GetSha256())
-		sm3, err2 := digest.Parse(digest.SM3.String() + ":" + f.GetSm3())
-		if err := errors.Join(err1, err2); err != nil {
+		sha256, sm3, err := parseDigests(f.GetSha256(), f.GetSm3())
+		if err != nil {
 			return fmt.Errorf("file %d: %w: %w", i+1, rpc.ErrInvalid, err)
 		}
 		if i > 0 && f.GetPath() <= scan.Files[i-1].Path {
@@ -49,12 +48,20 @@ func (s Server) Add(stream nodepb.ItemScans_AddServer) error {
 		scan.Files = append(scan.Files, intake.File{Path: f.GetPath(), SizeBytes: sizes[f.GetPath()], SHA256: sha256, SM3: sm3})
 	}
 
+	if change := req.GetPage(); change != nil {
+		if scan, err = s.withPageChange(ctx, id, scan, change); err != nil {
+			return err
+		}
+	}
+
 	data := &dataReader{stream: stream}
 	submission, err := s.Submit(ctx, Batch{
 		Record: id.Record, Scans: []Scan{scan}, Reason: req.GetReason(), By: rpc.CallerOf(ctx).Subject,
 		Open: func(path string) (io.ReadCloser, error) { return io.NopCloser(io.LimitReader(data, sizes[path])), nil },
 	})
-	if err != nil {
+	if errors.Is(err, recordinfo.ErrOvertaken) {
+		return errPagesChanged(id)
+	} else if err != nil {
 		return err
 	}
 	return stream.Send(&nodepb.AddScanReply{Submission: submission.Hex()})

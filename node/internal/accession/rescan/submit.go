@@ -2,6 +2,7 @@ package rescan
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -35,9 +36,10 @@ type Batch struct {
 	Scans  []Scan // by ascending ordinal
 	Reason string
 	By     identity.Subject
-	// FromSource says that it takes over changes in an import's source. It is not registered if an item gets another scan first.
+	// FromSource says that it takes over changes in an import's source. It is not registered if an item gets another scan first, and
+	// neither is a batch with [Scan.Pages].
 	FromSource bool
-	// Open is called at most once for each file, in the byte order of the paths.
+	// Open is called at most once for each file. Without [Scan.Pages], that is in the byte order of the paths.
 	Open func(path string) (io.ReadCloser, error)
 }
 
@@ -53,8 +55,19 @@ type Scan struct {
 	Ordinal  int
 	Replaces bool
 	Files    []intake.File // with sizes and both digests
-	Follows  string        // with [Batch.FromSource]: ID of the item's newest scan in force when it was compared, if it had one
+	Follows  string        // with Pages or [Batch.FromSource]: ID of the item's newest scan in force when it was compared, if it had one
+
+	// Pages, if there are any, make it a replacing scan of both the item's present files and Files. They are the SHA-256 digests in
+	// reading order. With [Batch.FromSource], Files are all that the source has.
+	Pages []string
 }
+
+// dependsOnPresent reports whether the batch is only right for the files that its items have now.
+func (b Batch) dependsOnPresent() bool {
+	return b.FromSource || slices.ContainsFunc(b.Scans, Scan.isComposed)
+}
+
+func (scan Scan) isComposed() bool { return len(scan.Pages) > 0 }
 
 // Refusal is an error that is due to an item or its files, and not to the node.
 type Refusal struct{ error }
@@ -69,7 +82,10 @@ var errRequest = Refusal{message.New("scan.request", "n", strconv.Itoa(maxFiles)
 // Submit puts a batch into the quarantine: all of it durably, or nothing. For one that waits there already, it only returns the ID.
 func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ error) {
 	b.Reason = strings.Join(strings.Fields(b.Reason), " ")
-	badCount := func(scan Scan) bool { return len(scan.Files) == 0 || len(scan.Files) > maxFiles }
+	badCount := func(scan Scan) bool {
+		n := cmp.Or(len(scan.Pages), len(scan.Files))
+		return n == 0 || n > maxFiles
+	}
 	if b.Reason == "" || utf8.RuneCountInString(b.Reason) > maxReasonRunes || slices.ContainsFunc(b.Scans, badCount) {
 		return id, errRequest
 	}
@@ -81,11 +97,19 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 	if err != nil {
 		return id, err
 	}
+	files := newComposer(ctx, s.c.Lists, b)
+	defer files.close()
+	for i := range items {
+		if items[i].files, err = files.compose(b.Scans[i], items[i].Current); err != nil {
+			return id, err
+		}
+	}
+
 	sub, catalogue, err := describe(ctx, b, items)
 	if err != nil {
 		return id, err
 	}
-	if b.FromSource {
+	if b.dependsOnPresent() {
 		if err := recordinfo.MarkFollowing(s.c.Ledger.State(), sub, items[0].Record, b.ordinals()); err != nil {
 			return id, err
 		}
@@ -101,7 +125,7 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 		if path == cataloguePath {
 			return io.NopCloser(bytes.NewReader(catalogue)), nil
 		}
-		return b.Open(path)
+		return files.open(path)
 	})
 	if _, waits := errors.AsType[*intake.ExistsError](err); waits {
 		return id, nil
@@ -113,8 +137,9 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 
 // scannedItem is an item that may get a scan.
 type scannedItem struct {
-	*itemlist.Entry
-	earlier int // scans that it has had, also those that have ended
+	*itemlist.Current
+	earlier int           // scans that it has had, also those that have ended
+	files   []intake.File // of its new scan
 }
 
 // itemsOf returns the items of a batch, in its order.
@@ -151,12 +176,17 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 			return nil, refuse(message.New("scan.in_question", "item", id))
 		case e.Item.TradeSecret && ofClosedUnit: // the archive's own unit could read the scan
 			return nil, refuse(message.New("scan.inherited_secret", "item", id))
-		case b.FromSource && b.Scans[i].Follows != lastScanOf(e):
+		case b.dependsOnPresent() && b.Scans[i].Follows != lastScanOf(e):
 			return nil, Refusal{recordinfo.ErrOvertaken}
-		case changesNothing(b.Scans[i], e.Renditions.Present()):
+		case changesNothing(b.Scans[i], e.Renditions):
 			return nil, refuse(message.New("scan.same", "item", id))
 		}
-		items = append(items, scannedItem{e.Entry, earlier[e.ID.Ordinal]})
+		if b.Scans[i].isComposed() {
+			if err := s.checkComposable(ctx, e); err != nil {
+				return nil, err
+			}
+		}
+		items = append(items, scannedItem{Current: e, earlier: earlier[e.ID.Ordinal]})
 	}
 	return items, nil
 }
@@ -209,7 +239,12 @@ func (s *Service) pastOf(ctx context.Context, rec *registrypb.Record) (earlier m
 }
 
 // changesNothing reports a scan with the files that its item consists of, or ends with, as when a command is repeated.
-func changesNothing(scan Scan, parts []*itemlist.Entry) bool {
+func changesNothing(scan Scan, all itemlist.Renditions) bool {
+	if scan.isComposed() {
+		return slices.Equal(scan.Pages, digestsOf(all.Pages()))
+	}
+
+	parts := all.Present()
 	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
 	return (!scan.Replaces || len(parts) == 1) && slices.EqualFunc(scan.Files, parts[len(parts)-1].Item.Files, same)
 }

@@ -51,18 +51,23 @@ func neededBeside(files []item.File, scans Renditions) Renditions {
 		}
 	}
 
+	// So was the source's part of a merge, which may have been a mistake. The scans before it have all of staff's pages.
+	scans = slices.DeleteFunc(slices.Clone(scans), func(r Rendition) bool {
+		return r.MergedWith != nil && !SameContent(files, r.MergedWith) && !SameContent(files, r.Item.Files)
+	})
+
 	var present []item.File
 	for i, r := range slices.Backward(scans) {
 		if present = append(present, r.Item.Files...); !r.Replaces {
 			continue
 		}
 		if !SameContent(files, r.Item.Files) && !SameContent(files, present) {
-			return slices.Clone(scans)
+			return scans
 		}
 		scans = scans[i+1:]
 		break
 	}
-	return slices.DeleteFunc(slices.Clone(scans), func(r Rendition) bool { return hasAll(files, r.Item.Files) })
+	return slices.DeleteFunc(scans, func(r Rendition) bool { return hasAll(files, r.Item.Files) })
 }
 
 func hasAll(files, some []item.File) bool {
@@ -81,6 +86,9 @@ func (c *Current) SourceFiles() []item.File {
 	for _, scan := range slices.Backward(c.Renditions.Scans()) {
 		if scan.FromSource {
 			return scan.Item.Files
+		}
+		if scan.MergedWith != nil && !scan.Inherited {
+			return scan.MergedWith
 		}
 	}
 	return c.Item.Files

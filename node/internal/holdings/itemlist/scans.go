@@ -25,6 +25,9 @@ const (
 // A scan with this element and value has taken over a change in an import's source.
 const ScanOriginElement, ScanFromSource = "扫描来源", "导入来源的改动"
 
+// ScanMerged is the [ScanOriginElement] of a scan that has both such a change and pages by staff.
+const ScanMerged = "导入来源的改动与经办人的扫描页合并"
+
 // itemScans are those of one item, oldest first.
 type itemScans struct {
 	read   Renditions
@@ -84,6 +87,8 @@ func scanOf(e *Entry) Rendition {
 			scan.Reason = x.Value
 		case ScanOriginElement:
 			scan.FromSource = x.Value == ScanFromSource
+		case MergedWithElement:
+			scan.MergedWith = parseMergedWith(x.Value, e.Item.Files)
 		}
 	}
 	return scan

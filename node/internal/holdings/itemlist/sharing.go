@@ -40,6 +40,14 @@ func HolderOf(ordinal int, row *delivery.Item) Holder {
 	return holderOf(ordinal, newItem(row.Fields(), delivery.Fields{}, row.Metadata))
 }
 
+// SharedPages reports whether an entry states that it shares its files, and how many of their pages are its own; 0 if that is not known.
+func (e *Entry) SharedPages() (own int, isShared bool) {
+	if h := holderOf(e.ID.Ordinal, e.Item); h.Last != 0 {
+		return h.Last - h.First + 1, true
+	}
+	return 0, slices.ContainsFunc(e.Item.Metadata, func(x item.Element) bool { return x.Name == item.SharedPagesElement })
+}
+
 func parsePages(text string) (first, last int) {
 	from, to, _ := strings.Cut(text, "-")
 	first, errFirst := strconv.Atoi(from)

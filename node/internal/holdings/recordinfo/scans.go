@@ -37,12 +37,12 @@ func MarkScans(sub *intake.Submission, number string, ordinals []int, by identit
 		intake.Element{Name: scannedElement, Value: strings.Join(texts, "、")}, intake.Element{Name: scannerElement, Value: call.AccountOf(by)})
 }
 
-// ErrOvertaken is returned for scans from an import's source if one of their items has got another scan since it was compared.
-var ErrOvertaken = errors.New("an item was scanned again after it was compared with the source")
+// ErrOvertaken is returned for scans that were made for the files which their items had, if one of these has got or lost a scan since.
+var ErrOvertaken = errors.New("the scans of an item have changed after its files were compared")
 
-// MarkFollowing notes the newest scan that some items of a record have. [NotOvertaken] refuses the submission once they get a later one.
+// MarkFollowing notes when some items of a record last got or lost a scan. [NotOvertaken] refuses the submission once that happens again.
 func MarkFollowing(state *registry.State, sub *intake.Submission, rec *registrypb.Record, ordinals []int) error {
-	seq, err := newestScanOf(state, rec, func(n uint32) bool { return slices.Contains(ordinals, int(n)) })
+	seq, err := lastScanChange(state, rec, func(n uint32) bool { return slices.Contains(ordinals, int(n)) })
 	sub.Records[0].Metadata = append(sub.Records[0].Metadata, intake.Element{Name: followsElement, Value: strconv.FormatUint(seq, 10)})
 	return err
 }
@@ -59,7 +59,8 @@ func Follows(sub *intake.Submission) string {
 	return ""
 }
 
-// NotOvertaken returns [ErrOvertaken] if a submission would replace a scan that nobody has compared with it.
+// NotOvertaken returns [ErrOvertaken] if a submission would replace a scan that nobody has compared with it, or bring back the pages of one
+// that has ended.
 func NotOvertaken(state *registry.State, sub *intake.Submission) error {
 	if Follows(sub) == "" {
 		return nil
@@ -73,19 +74,19 @@ func NotOvertaken(state *registry.State, sub *intake.Submission) error {
 		return err
 	}
 
-	seq, err := newestScanOf(state, rec, func(n uint32) bool { return slices.Contains(x.GetOrdinals(), n) })
+	seq, err := lastScanChange(state, rec, func(n uint32) bool { return slices.Contains(x.GetOrdinals(), n) })
 	if err == nil && strconv.FormatUint(seq, 10) != Follows(sub) {
 		return ErrOvertaken
 	}
 	return err
 }
 
-// newestScanOf returns the position of the last record with a scan of some items, or 0.
-func newestScanOf(state *registry.State, rec *registrypb.Record, isAmong func(ordinal uint32) bool) (seq uint64, _ error) {
+// lastScanChange returns the position of the last entry that has registered or ended a scan of some items, or 0.
+func lastScanChange(state *registry.State, rec *registrypb.Record, isAmong func(ordinal uint32) bool) (seq uint64, _ error) {
 	lineage := state.Lineage()
 	for _, scans := range lineage.Scans(rec) {
 		if slices.ContainsFunc(scans.Items, func(ordinal int) bool { return isAmong(uint32(ordinal)) }) {
-			seq = scans.Record.GetSeq()
+			seq = max(seq, scans.Record.GetSeq(), scans.Record.GetEnded().GetSeq())
 		}
 	}
 	return seq, lineage.Err()
