@@ -100,8 +100,8 @@ func TestATakeOverKeepsTheScansOfStaff(t *testing.T) {
 	h.run()
 	h.plan(h.id)
 
-	h.scanByHand(1, false, "漏页")
-	h.scanByHand(2, true, "正文2", "本人的材料")
+	h.scanByHand(1, true, "清晰的正文1", "漏页")
+	h.scanByHand(2, true, "清晰的正文2", "本人的材料")
 	h.scanByHand(3, true, "清晰的正文")
 	h.write(1, "重扫的正文1")
 	h.write(2, "重扫的正文2")
@@ -110,8 +110,8 @@ func TestATakeOverKeepsTheScansOfStaff(t *testing.T) {
 	h.plan(h.id)
 	h.takeOver("1/0 conflict conflict")
 	h.wantTitle(1, "题名1号")
-	h.wantPages(1, "正文1", "漏页")
-	h.wantPages(2, "正文2", "本人的材料")
+	h.wantPages(1, "清晰的正文1", "漏页")
+	h.wantPages(2, "清晰的正文2", "本人的材料")
 	h.wantTitle(3, "来源更正三")
 	h.wantPages(3, "清晰的正文")
 

@@ -70,7 +70,7 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 				continue
 			}
 			if v.ScannedByStaff && len(c.Fields) > 0 { // if its files are left, so is its row, which may count their pages
-				if _, err := r.newFiles(ctx, c, v); err != nil {
+				if _, err := r.newScan(ctx, c, v); err != nil {
 					return err
 				}
 			}
@@ -140,18 +140,18 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 	var files int
 	var sizeBytes int64
 	for i, c := range changes {
-		found, err := r.newFiles(ctx, c, list.VersionsAt(c.ID.Ordinal))
+		scan, err := r.newScan(ctx, c, list.VersionsAt(c.ID.Ordinal))
 		if err != nil {
 			return err
 		}
 		if why := cmp.Or(c.Left, c.Kept); why != "" {
 			r.word.leave(c.ID, why)
 		}
-		if len(found) > 0 {
-			scans = append(scans, rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: found, Follows: c.Listed.GetLastScan()})
-		}
-		for _, f := range found {
-			files, sizeBytes = files+1, sizeBytes+f.SizeBytes
+		if scan != nil {
+			scans = append(scans, *scan)
+			for _, f := range scan.Files {
+				files, sizeBytes = files+1, sizeBytes+f.SizeBytes
+			}
 		}
 
 		if len(scans) > 0 && (len(scans) == maxScanItems || files >= maxScanFiles || sizeBytes >= maxScanBytes || i == len(changes)-1) {
@@ -164,13 +164,13 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 	return ctx.Err()
 }
 
-// newFiles returns the hashed files of a change, unless the item has them, keeps a scan by staff, or the change is left.
+// newScan returns the hashed files of a change, merged with staff's pages. It is nil if the item has them, or the change is left.
 // Unchanged files are among them, so that the scan is the whole item; a repository stores their bytes once.
-func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (files []intake.File, _ error) {
+func (r *revision) newScan(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (*rescan.Scan, error) {
 	if c.Left != "" || !c.Listed.GetFiles() || len(c.Files) == 0 || v == nil {
 		return nil, nil
 	}
-	var digests []string
+	var files []intake.File
 	for _, planned := range c.Files {
 		pair := digest.NewPair()
 		modTime, err := (&pacer{t: r.t, anyTime: true}).read(ctx, r.source, planned, pair)
@@ -183,14 +183,15 @@ func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemli
 
 		f := intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes, ModTime: modTime}
 		f.SHA256, f.SM3 = pair.Sums()
-		files, digests = append(files, f), append(digests, f.SHA256.Hex())
+		files = append(files, f)
 	}
 
 	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
 	areThese := func(had []item.File) bool { return slices.EqualFunc(files, had, same) }
+	scan := &rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: files, Follows: c.Listed.GetLastScan()}
 	verdict := importplan.FilesAgree
 	if v.ScannedByStaff {
-		verdict = importplan.JudgeFiles(v, digests)
+		verdict, scan.Pages = importplan.JudgeFiles(v, pagesOf(files))
 	}
 
 	switch {
@@ -204,9 +205,17 @@ func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemli
 	case slices.ContainsFunc(v.First.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement }):
 		c.Left = importplan.LeftShared // its scan would show the other items
 	default:
-		return files, nil
+		return scan, nil
 	}
 	return nil, nil
+}
+
+// pagesOf returns the SHA-256 digests of some files in reading order.
+func pagesOf(files []intake.File) (digests []string) {
+	for _, f := range item.InReadingOrder(files, func(f intake.File) string { return f.Path }) {
+		digests = append(digests, f.SHA256.Hex())
+	}
+	return digests
 }
 
 func (r *revision) register(ctx context.Context, number string, scans []rescan.Scan) error {

@@ -53,27 +53,43 @@ type FileVerdict int
 // The verdicts.
 const (
 	FilesStay     FileVerdict = iota // the source has no change that the item lacks
-	FilesAgree                       // the source now has the very pages of staff, so they can be taken over under its names
-	FilesConflict                    // a scan replaces all files, so it would undo staff's work
+	FilesAgree                       // the source has all that staff have done, so its files can be taken over under its names
+	FilesMerge                       // each has changed other pages
+	FilesConflict                    // both have changed the same page
 )
 
-// JudgeFiles compares the SHA-256 digests of the source's files, in their order, with an item that staff have scanned.
-func JudgeFiles(v *itemlist.Versions, source []string) FileVerdict {
-	given, present := digestsOf(v.SourceFiles), digestsOf(v.PresentFiles)
+// JudgeFiles compares the SHA-256 digests of the source's files, in reading order, with an item that staff have scanned. With
+// [FilesMerge] it returns those of the pages that the item should have.
+func JudgeFiles(v *itemlist.Versions, source []string) (_ FileVerdict, merged []string) {
+	given := digestsOf(item.InReadingOrder(v.SourceFiles, item.File.FullPath))
+	var present []string
+	for _, p := range v.Pages {
+		present = append(present, p.SHA256)
+	}
 	switch {
 	case slices.Equal(source, given):
-		return FilesStay
+		return FilesStay, nil
 	case slices.Equal(source, present):
-		return FilesAgree
+		return FilesAgree, nil
 	}
 
 	// This is how an officer settles a conflict: she gives the item the source's new pages herself.
 	added, removed := without(source, given), without(given, source)
 	hasAdded, hasRemoved := len(without(added, present)) == 0, len(without(removed, present)) == len(removed)
 	if len(added)+len(removed) > 0 && hasAdded && hasRemoved {
-		return FilesStay
+		return FilesStay, nil
 	}
-	return FilesConflict
+
+	switch merged, ok := mergePages(given, present, source); {
+	case !ok:
+		return FilesConflict, nil
+	case slices.Equal(merged, present):
+		return FilesStay, nil
+	case slices.Equal(merged, source):
+		return FilesAgree, nil
+	default:
+		return FilesMerge, merged
+	}
 }
 
 func digestsOf(files []item.File) (digests []string) {
