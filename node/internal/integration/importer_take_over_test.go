@@ -260,3 +260,63 @@ func TestValuesOfATakeOverReachOnlyThoseWhoMayKnowThem(t *testing.T) {
 	}
 	h.wantNowhere("配方", "题名1号")
 }
+
+func TestTheReviewOfATakeOverLeavesOutEarlierValues(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 1, (*holdings).changeTerms)
+	planRow := func(cells string) {
+		h.put("目录.csv", "档号,题名,责任者,保管期限\n"+holdingCode(1)+","+cells+"\n")
+		h.plan(h.id)
+	}
+	planRow("更正的题名,档案局,永久")
+	h.takeOver("1/0")
+
+	// An older catalogue has the first title and term, and one new value.
+	planRow("题名1号,水利局,30年")
+	req := h.takeOverRequest()
+	review := func() string {
+		shown, first := h.imports.DescribeTakeOver(h.ctx, req)
+		n, lines := shown.GetChanges(), fmt.Sprint(first)
+		return fmt.Sprint(n.GetFields(), n.GetCorrected(), n.GetShortenedTerms(), strings.Contains(lines, "30年"), strings.Contains(lines, "earlier"))
+	}
+	wantEqual(t, "the review of all changes", review(), "3 3 1 true true")
+	req.OnlyNew = true
+	wantEqual(t, "the review of the new ones", review(), "1 1 0 false false")
+
+	h.takeOverAs(req, "1/0 earlier")
+	if it := h.current(1).Item; it.Title != "更正的题名" || it.Author != "水利局" || it.Retention != item.Permanent {
+		t.Errorf("the item is %+v; want only the author changed, as in the review", it)
+	}
+}
+
+func TestATakeOverGivesItemsTheLabelOfTheirVolume(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 0)
+	h.put("目录.csv", "档号,题名,年度,保管期限\nZ1-7-1,甲,1990,永久\n", "Z1-7/1/1.txt", "正文")
+	planVolume := func(label string) {
+		h.put("案卷目录.csv", "档号,题名,保管期限,密级\nZ1-7,七卷,永久,"+label+"\n")
+		planned, err := h.imports.Plan(h.ctx, &nodepb.PlanImportRequest{Id: h.id, Settings: &nodepb.ImportSettings{
+			Folder: h.folder, Catalogues: []string{filepath.Join(h.folder, "目录.csv"), filepath.Join(h.folder, "案卷目录.csv")},
+		}})
+		must(t, err)
+		h.id = planned.GetId()
+		h.planAll()
+	}
+	h.register()
+	planVolume("")
+	h.start()
+	h.run()
+	h.awaitLists()
+	c := newItemDesk(t, h.Centre)
+	c.rec = h.newest()
+	c.open(c.id(1))
+	wantEqual(t, "the item is opened", c.show(c.id(1)).GetOpened(), true)
+
+	planVolume("内部")
+	h.takeOver("1/0")
+	if x := c.show(c.id(1)); !x.GetRestricted() || x.GetOpened() {
+		t.Errorf("the item is %v; want it restricted, and no longer opened", x)
+	}
+}

@@ -1,9 +1,11 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -45,40 +47,67 @@ func changedProblems() *nodepb.ListImportProblemsRequest {
 	return &nodepb.ListImportProblemsRequest{Kind: importplan.KindChanged}
 }
 
-// countChanges returns nil for a plan without changed items. The digest has no values: the plan's own digest covers the new ones, and
-// the number of an item's corrections stands for the old ones.
-func (s *Service) countChanges(plan *importplan.Plan) (*nodepb.ImportChangeCounts, error) {
-	n, sum, reader, found := &nodepb.ImportChangeCounts{}, sha256.New(), s.newChangeReader(), false
+// countChanges counts all changes of a plan, and those that [withoutEarlier] leaves. Both are nil for a plan without changed items. The
+// digest has no values: the plan's own digest covers the new ones, and the number of an item's corrections stands for the old ones.
+func (s *Service) countChanges(plan *importplan.Plan) (all, onlyNew *nodepb.ImportChangeCounts, _ error) {
+	all, onlyNew = &nodepb.ImportChangeCounts{}, &nodepb.ImportChangeCounts{}
+	sum, reader, found := sha256.New(), s.newChangeReader(), false
+	err := eachProblem(plan, changedProblems(), func(p *nodepb.ImportProblem) {
+		c := reader.open(p)
+		found = true
+		countChange(all, c)
+		countChange(onlyNew, withoutEarlier(c))
+
+		fmt.Fprintln(sum, p.GetItem(), c.GetItem(), c.GetCorrections(), c.GetLastScan(), c.GetFiles())
+		if !importplan.HasConflict(c.GetKept()) {
+			for _, f := range c.GetFields() {
+				fmt.Fprintf(sum, "%q\n", f.GetName())
+			}
+		}
+	})
+	if err != nil || !found {
+		return nil, nil, err
+	}
+
+	all.Digest = fmt.Sprintf("%x", sum.Sum(nil)[:16])
+	onlyNew.Digest = all.GetDigest()
+	return all, onlyNew, nil
+}
+
+func countChange(n *nodepb.ImportChangeCounts, c *nodepb.ImportChange) {
 	count := func(total *uint64, is bool) {
 		if is {
 			*total++
 		}
 	}
 
-	err := eachProblem(plan, changedProblems(), func(p *nodepb.ImportProblem) {
-		c := reader.open(p)
-		found = true
-		fmt.Fprintln(sum, p.GetItem(), c.GetItem(), c.GetCorrections(), c.GetLastScan(), c.GetFiles())
-		count(&n.StaffWork, len(c.GetKept()) > 0 || keepsScan(c))
-		if importplan.HasConflict(c.GetKept()) { // nothing of it is taken over
-			return
-		}
-		count(&n.ShortenedTerms, c.GetShortensTerm())
-		count(&n.NewFiles, c.GetFiles())
-		count(&n.ReplacedScans, replacesScan(c))
-
-		for _, f := range c.GetFields() {
-			fmt.Fprintf(sum, "%q\n", f.GetName())
-			n.Fields++
-			count(&n.Emptied, f.GetTo() == "")
-			count(&n.Corrected, f.GetCorrected())
-		}
-	})
-	if err != nil || !found {
-		return nil, err
+	count(&n.StaffWork, len(c.GetKept()) > 0 || keepsScan(c))
+	if importplan.HasConflict(c.GetKept()) { // nothing of it is taken over
+		return
 	}
-	n.Digest = fmt.Sprintf("%x", sum.Sum(nil)[:16])
-	return n, nil
+	count(&n.ShortenedTerms, c.GetShortensTerm())
+	count(&n.NewFiles, c.GetFiles())
+	count(&n.ReplacedScans, replacesScan(c))
+
+	for _, f := range c.GetFields() {
+		n.Fields++
+		count(&n.Emptied, f.GetTo() == "")
+		count(&n.Corrected, f.GetCorrected())
+	}
+}
+
+// withoutEarlier returns a change without the values that its item has had before. Its files stay, since only the take-over reads them.
+func withoutEarlier(c *nodepb.ImportChange) *nodepb.ImportChange {
+	if c == nil {
+		return nil
+	}
+
+	c = proto.CloneOf(c)
+	c.Fields = slices.DeleteFunc(c.Fields, (*nodepb.ImportFieldChange).GetEarlier)
+	if c.OnlyNewShortensTerm != nil { // an earlier release has not worked that out
+		c.ShortensTerm = c.GetOnlyNewShortensTerm()
+	}
+	return c
 }
 
 func keepsScan(c *nodepb.ImportChange) bool { return c.GetFiles() && c.GetScannedByStaff() }
@@ -193,9 +222,9 @@ func (s *Service) DescribeTakeOver(ctx context.Context, req *nodepb.TakeOverRequ
 	if err != nil || plan.Digest() != req.GetPlan() { // its approval fails
 		return req, nil
 	}
-	if req.GetChanges() == nil {
+	if outcome := t.current().Outcome; req.GetChanges() == nil || req.GetOnlyNew() {
 		req = proto.CloneOf(req)
-		req.Changes, req.OnlyNew = t.current().Outcome.Changes, true
+		req.Changes, req.OnlyNew = cmp.Or(outcome.NewChanges, outcome.Changes), true
 	}
 
 	page, err := plan.Problems(&nodepb.ListImportProblemsRequest{Kind: importplan.KindChanged, PageSize: reviewedItems})
@@ -206,9 +235,14 @@ func (s *Service) DescribeTakeOver(ctx context.Context, req *nodepb.TakeOverRequ
 		s.c.Log.Warn("the review of a take-over is shown without values", "import", t.id, "err", err)
 	}
 	for _, p := range page.GetProblems() {
-		if c := p.GetChange(); c.GetFiles() {
+		c := p.GetChange()
+		if req.GetOnlyNew() {
+			c = withoutEarlier(c)
+		}
+
+		if c.GetFiles() {
 			first = append(first, withValues(message.New("imports.change_of_files", "item", c.GetItem(), "n", fmt.Sprint(p.GetRow())), c))
-		} else if c != nil {
+		} else if len(c.GetFields())+len(c.GetKept()) > 0 {
 			first = append(first, withValues(message.New("imports.change_of", "item", c.GetItem(), "n", fmt.Sprint(p.GetRow())), c))
 		}
 	}

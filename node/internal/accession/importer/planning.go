@@ -118,7 +118,7 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 	if err := s.compareNewer(ctx, t, plan, source); err != nil {
 		return o, err
 	}
-	if o.Changes, err = s.countChanges(plan); err != nil {
+	if o.Changes, o.NewChanges, err = s.countChanges(plan); err != nil {
 		return o, err
 	}
 	if err := s.noteVerified(t, plan); err != nil {

@@ -106,12 +106,15 @@ func changeOf(id item.ID, v *itemlist.Versions, metadata []intake.Element) *node
 	for _, e := range metadata {
 		taken.Elements = append(taken.Elements, item.Element(e))
 	}
-	next := itemlist.Redescribe(nil, v.Now, taken.AppliedTo(v.Now.Metadata))
+	onlyNew := Change{Fields: slices.DeleteFunc(slices.Clone(ofSource), (*nodepb.ImportFieldChange).GetEarlier), Elements: taken.Elements}
+	shortensTerm := func(c Change) bool {
+		return itemlist.MayEndEarlier(itemlist.Redescribe(nil, v.Now, c.AppliedTo(v.Now.Metadata)), itemlist.LastKnown(v.Now))
+	}
 
 	// The list shows the source's value of a kept field too, so the source's label protects it.
 	stated := itemlist.Redescribe(nil, v.Now, taken.Elements)
 	return &nodepb.ImportChange{
-		Item: id.String(), Fields: ofSource, Kept: ofStaff, ShortensTerm: itemlist.MayEndEarlier(next, itemlist.LastKnown(v.Now)),
+		Item: id.String(), Fields: ofSource, Kept: ofStaff, ShortensTerm: shortensTerm(taken), OnlyNewShortensTerm: new(shortensTerm(onlyNew)),
 		LastScan: v.LastScan, ScannedByStaff: v.ScannedByStaff, Corrections: uint32(len(v.Now.Revisions())),
 		TradeSecret: v.Now.TradeSecret || stated.TradeSecret,
 	}
