@@ -52,7 +52,7 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 	}
 
 	if request != nil {
-		if err := errors.Join(c.Unread, checkNotReplaced(c), s.checkNoScanEnded(request, c)); err != nil {
+		if err := errors.Join(c.Unread, checkNotReplaced(c), s.checkNoScanEnded(request, c), s.checkNotChanged(request, c)); err != nil {
 			return nil, err
 		}
 	}
