@@ -36,7 +36,24 @@ func (c *console) handIn(v *visit) error {
 		api = c.prefix + api[1:]
 	}
 	report, _ := annual.Parse([]byte(v.value("annual"))) // nil unless the form of an annual report has led here
-	return c.show(v, "hand-in", map[string]any{"API": api, "Files": mostFiles, "Bytes": describingBytes, "Report": report, "ReportFile": annual.FileName}, nil)
+	earlier, err := c.returnedPackage(v)
+	return c.show(v, "hand-in", map[string]any{
+		"API": api, "Files": mostFiles, "Bytes": describingBytes, "Report": report, "ReportFile": annual.FileName, "Earlier": earlier,
+	}, err)
+}
+
+// returnedPackage returns what the unit has declared in the submission that the form corrects, or nil. The form proposes the same.
+func (c *console) returnedPackage(v *visit) (*nodepb.SubmittedPackage, error) {
+	id := v.value("corrects")
+	if id == "" {
+		return nil, nil
+	}
+
+	returned, err := c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: id, Packages: true})
+	if len(returned.GetPackages()) != 1 { // the form makes one record
+		return nil, err
+	}
+	return returned.GetPackages()[0], nil
 }
 
 // Each unit has one folder at a time in memory, and few take what their catalogues may beyond that.

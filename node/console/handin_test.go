@@ -4,6 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -11,6 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/console/internal/handin"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -72,5 +76,32 @@ func TestHandingInAsksAboutAMarkInAName(t *testing.T) {
 	f.Statement = "已解密"
 	if d, err := c.read(v, f, nil); err != nil || !strings.Contains(d.Description, `["保密审查说明","已解密"]`) {
 		t.Errorf("read = %+v, %v; want a description with the statement", d, err)
+	}
+}
+
+func TestTheCorrectionOfAReturnedSubmissionDeclaresTheSame(t *testing.T) {
+	n, id := newFakeNode(identity.Registrant), strings.Repeat("ab", 32)
+	n.replies["Submissions/Show"] = &nodepb.Submission{
+		Id: id, State: "returned", Packages: []*nodepb.SubmittedPackage{{Opening: "OPEN", Secrecy: "XZ", Amends: formRecord}},
+	}
+	form := func(query string) string {
+		return n.serve(httptest.NewRequest(http.MethodGet, "/hand-in"+query, nil)).Body.String()
+	}
+
+	for _, text := range []string{`name="amends" value="` + formRecord, `value="OPEN" selected`, `value="XZ" selected`} {
+		if !strings.Contains(form("?corrects="+id), text) || strings.Contains(form(""), text) {
+			t.Errorf("want %s in the form of the correction alone:\n%s", text, form("?corrects="+id))
+		}
+	}
+}
+
+func TestASubmissionShowsWhyItWasReturnedBefore(t *testing.T) {
+	for _, role := range []string{"registrant", "registrar"} {
+		v, w := visitWith(url.Values{})
+		s := &nodepb.Submission{Id: strings.Repeat("ab", 32), State: "inspected", EarlierReasons: []string{"缺少附件"}}
+		(&console{me: &nodepb.MeReply{Role: role}}).render(v, http.StatusOK, "progress", submissionPage{Submission: s})
+		if page := w.Body.String(); !strings.Contains(page, "sent again unchanged") || !strings.Contains(page, "缺少附件") {
+			t.Errorf("the %s is not told of the return:\n%s", role, page)
+		}
 	}
 }

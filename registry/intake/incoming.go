@@ -112,7 +112,7 @@ func (q *Quarantine) receive(sub *Submission, signature []byte, receivedAt time.
 		Records: len(sub.Records), Files: files, SizeBytes: sizeBytes, ReceivedAt: receivedAt.UTC(), ChangedAt: receivedAt.UTC(),
 		Completed: sub.completedAt(), Series: sub.Series}}
 	if before, err := q.Load(id); err == nil {
-		in.state.OfficerOnly = before.OfficerOnly
+		in.state.OfficerOnly, in.state.EarlierReasons = before.OfficerOnly, before.ReasonsToKeep()
 	}
 	if !resume || in.reopen() != nil { // what cannot be read is sent again
 		err = in.makePart()

@@ -66,12 +66,25 @@ type State struct {
 	// them that was lost, or a signature in them does not hold. It outlives another delivery of them.
 	OfficerOnly bool `json:"officer_only,omitempty"`
 
+	// EarlierReasons are why an officer has turned the same bytes down before they came again. Deliveries do not change them.
+	EarlierReasons []Reason `json:"earlier_reasons,omitempty"`
+
 	Receipt  []byte        `json:"receipt,omitempty"`  // the signed receipt once issued, so that a repeated delivery gets the same
 	Report   digest.Digest `json:"report"`             // SHA-256 of the inspection report; zero before it exists
 	Reasons  []Reason      `json:"reasons,omitempty"`  // why returned or refused
 	Snapshot *Snapshot     `json:"snapshot,omitempty"` // set from SNAPSHOTTED on
 	Numbers  []string      `json:"numbers,omitempty"`  // registration numbers by ordinal, from REGISTERED on
 	Carriers []Carrier     `json:"carriers,omitempty"` // that officers have read its files from
+}
+
+// ReasonsToKeep returns the [State.EarlierReasons] for another delivery of the same bytes. What the node itself has turned back, such as
+// damaged files, is meant to come again.
+func (s *State) ReasonsToKeep() []Reason {
+	byOfficer := len(s.Reasons) > 0 && s.Reasons[0].Item == "" // the node's reasons name a check or a rule
+	if byOfficer {
+		return s.Reasons
+	}
+	return s.EarlierReasons
 }
 
 // Carrier (载体) is what was seen of one when files were handed in from it.

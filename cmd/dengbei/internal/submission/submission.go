@@ -56,6 +56,8 @@ type View struct {
 	OpenChecks    []string `json:"open_checks,omitempty"`
 	OpenQuestions uint32   `json:"open_questions,omitempty"`
 
+	EarlierReasons []string `json:"earlier_reasons,omitempty"` // why it was turned down before it was sent again unchanged
+
 	Provisional  bool `json:"provisional,omitempty"`   // no second centre has the numbers yet
 	AwaitsShares bool `json:"awaits_shares,omitempty"` // nobody could decrypt the copies yet
 }
@@ -111,6 +113,7 @@ func ViewOf(s *nodepb.Submission) View {
 		Published: s.GetPublished(), Copies: s.GetOffsiteCopies(), LastError: s.GetLastError(), Scope: s.GetScope(), Batch: s.GetBatch(),
 		Lacking: lackingOf(s.GetOutstanding()), ReceiptNumber: s.GetReceiptNumber(), OpenChecks: s.GetOpenChecks(),
 		OpenQuestions: s.GetOpenQuestions(), Provisional: s.GetProvisional(), MayGo: s.GetOriginalsMayGo(), AwaitsShares: s.GetAwaitsShares(),
+		EarlierReasons: s.GetEarlierReasons(),
 	}
 }
 
@@ -133,6 +136,7 @@ func (v View) text(w io.Writer) {
 	line("checks open at acceptance", strings.Join(v.OpenChecks, " "))
 	line("receipt number (回执号)", v.ReceiptNumber)
 	line("reasons", strings.Join(v.Reasons, "; "))
+	line("sent again unchanged after", strings.Join(v.EarlierReasons, "; "))
 	line("numbers (登记号)", strings.Join(v.Numbers, " "))
 	if v.Provisional {
 		line("provisional (暂定)", "no second centre has these numbers yet, so they may change; wait for the certificate")

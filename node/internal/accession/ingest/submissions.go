@@ -457,6 +457,7 @@ func (s *Service) again(ctx context.Context, id digest.Digest) (whole bool, err 
 		if st.Phase != intake.Returned && st.Phase != intake.Refused {
 			return nil
 		}
+		st.EarlierReasons = st.ReasonsToKeep()
 		st.Phase, st.Reasons, st.Inspection, st.DecidedBy = intake.Received, nil, "", ""
 		return nil
 	})

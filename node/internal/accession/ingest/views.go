@@ -57,6 +57,9 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 	for _, r := range st.Reasons {
 		v.Reasons = append(v.Reasons, ReasonText(r))
 	}
+	for _, r := range st.EarlierReasons {
+		v.EarlierReasons = append(v.EarlierReasons, ReasonText(r))
+	}
 	if st.Snapshot != nil {
 		v.Repository, v.Snapshot = st.Snapshot.Repository, st.Snapshot.Snapshot
 		for i := range st.Records {
