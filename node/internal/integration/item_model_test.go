@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -251,6 +252,14 @@ func (m *modelledItem) purgeNeighbour() {
 	if !m.purged && !m.held {
 		m.FinishPurge(m.t, m.Block(m.t, m.rec.GetNumber()))
 		m.purged = true
+
+		// The amendment has a version of C, and was blocked with it.
+		purged, err := m.Ledger.State().RecordBySeq(m.rec.GetSeq())
+		must(m.t, err)
+		if amendment := purged.GetEnded().GetSuccessor(); amendment != "" {
+			req := &nodepb.BlockRecordRequest{Number: amendment, Reason: "不涉密"}
+			must(m.t, errorOf(purge.Server{Service: m.Purge}.Unblock(m.Caller(m.t, "deputy", identity.Registrar), req)))
+		}
 	}
 }
 

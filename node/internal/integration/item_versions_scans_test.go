@@ -5,6 +5,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/rpc"
 )
 
@@ -40,4 +41,33 @@ func TestALeftOutItemGetsAScan(t *testing.T) {
 
 	f.addScan("A", "added", false)
 	f.wantItems("A 章程 10 a added", "B 通知 10 b", untouchedC)
+}
+
+func TestABlockedScanTakesTheLaterOnesOfItsItem(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	earlier, blocked := f.addScan("A", "first", false), f.addScan("A", "second", false)
+	later, neighbours := f.addScan("A", "third", true), f.addScan("B", "other", true)
+
+	must(t, f.purgingOf(blocked).block(), f.purgingOf(blocked).approve(false))
+	wantEqual(t, "the earlier scan is blocked", f.isBlocked(earlier), false)
+	wantEqual(t, "the neighbour's scan is blocked", f.isBlocked(neighbours), false)
+	wantEqual(t, "the purge of the later scan", f.purgingOf(later).show().GetState(), "blocked")
+}
+
+func TestAChangeOfOnePageIsOvertakenByAnAmendment(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	b := f.scanBatch("A", "added", false)
+	b.Scans[0].Pages = []string{digest.Of([]byte("a")).Hex(), digest.Of([]byte("added")).Hex()}
+	id, err := f.Rescan.Submit(f.staff, b)
+	must(t, err)
+	sub, _, err := f.Quarantine.Submission(id)
+	must(t, err, recordinfo.NotOvertaken(f.Ledger.State(), sub))
+
+	f.row("A").page = "a2"
+	f.amend()
+	wantErrors(t, []refusal{{"a scan with the unit's earlier page", recordinfo.NotOvertaken(f.Ledger.State(), sub), recordinfo.ErrOvertaken}})
 }

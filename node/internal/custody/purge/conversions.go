@@ -40,7 +40,9 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record, 
 	}
 	for _, other := range slices.Concat(slices.DeleteFunc(derived, isVersion), versions) {
 		reason := fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber())
-		if other.GetScanOf() != nil {
+		if other.GetScanOf() != nil && rec.GetScanOf() != nil {
+			reason = fmt.Sprintf("可能含有 %s 的页 (may have pages of %[1]s)", rec.GetNumber())
+		} else if other.GetScanOf() != nil {
 			reason = fmt.Sprintf("原件 %s 的新扫描件 (new scans of %[1]s)", rec.GetNumber())
 		} else if isVersion(other) {
 			reason = fmt.Sprintf("含 %s 中的件的其他版本 (other versions of items of %[1]s)", rec.GetNumber())
@@ -87,8 +89,7 @@ func (s *Service) blockRelatives(ctx context.Context, rec *registrypb.Record) er
 
 	found := map[uint64]*registrypb.Record{}
 	for _, v := range classified {
-		for _, other := range lineage.All(v) {
-			r := other.Record
+		for _, r := range mayRepeat(lineage, v) {
 			isSince := r.GetSeq() > rec.GetSeq() && r.GetRegisteredAtMillis() > rec.GetBlockedAtMillis()
 			if storage.NotDestroyed(r) == nil && !isSince && state.Keeps(s.c.Node.Centre, r) && !s.wasUnblocked(r, p) {
 				found[r.GetSeq()] = r
@@ -101,6 +102,23 @@ func (s *Service) blockRelatives(ctx context.Context, rec *registrypb.Record) er
 		versions = append(versions, found[seq])
 	}
 	return errors.Join(lineage.Err(), s.blockConversions(ctx, rec, versions...))
+}
+
+// mayRepeat returns the records that may have the pages of a version: its other versions, or for a scan the later scans of its item,
+// since a change of one page copies the others.
+func mayRepeat(lineage *registry.Lineage, v registry.Version) (all []*registrypb.Record) {
+	for _, other := range lineage.All(v) {
+		all = append(all, other.Record)
+	}
+
+	for _, scanned := range lineage.Scanned(v) {
+		for _, scans := range lineage.Scans(scanned.Record) {
+			if scans.Record.GetSeq() > v.Record.GetSeq() && slices.Contains(scans.Items, scanned.Ordinal) {
+				all = append(all, scans.Record)
+			}
+		}
+	}
+	return all
 }
 
 // wasUnblocked reports whether officers have ended the block that a record got with an original's.

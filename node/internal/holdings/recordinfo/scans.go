@@ -81,12 +81,21 @@ func NotOvertaken(state *registry.State, sub *intake.Submission) error {
 	return err
 }
 
-// lastScanChange returns the position of the last entry that has registered or ended a scan of some items, or 0.
+// lastScanChange returns the position of the last entry that has registered or ended a scan of some items, or given one a later version;
+// 0 if there is none.
 func lastScanChange(state *registry.State, rec *registrypb.Record, isAmong func(ordinal uint32) bool) (seq uint64, _ error) {
 	lineage := state.Lineage()
 	for _, scans := range lineage.Scans(rec) {
 		if slices.ContainsFunc(scans.Items, func(ordinal int) bool { return isAmong(uint32(ordinal)) }) {
 			seq = max(seq, scans.Record.GetSeq(), scans.Record.GetEnded().GetSeq())
+		}
+	}
+
+	for _, link := range rec.GetContinuedBy() {
+		for i := range link.GetCount() {
+			if isAmong(link.GetFirst() + i) {
+				seq = max(seq, link.GetOther())
+			}
 		}
 	}
 	return seq, lineage.Err()
