@@ -10,6 +10,7 @@ import (
 	"dengbei/node/internal/access/papercheck"
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/accession/amendment"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
@@ -19,6 +20,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/intake"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 )
@@ -200,14 +202,7 @@ func TestRestrictionsFindAnItemThatHasMoved(t *testing.T) {
 			must(f.t, errorOf(amendment.Server{Service: f.Amendments}.Withdraw(f.staff, req)))
 			f.amend("B", "C")
 		}, []string{restrictedA, untouchedB, untouchedC}},
-		{"from a cancelled record to a new submission", func(f *unitFolder) {
-			prepared, err := f.RecordsServer().PrepareCancellation(f.staff, &nodepb.PrepareCancellationRequest{Number: f.first.GetNumber(), Reason: "误登"})
-			must(f.t, err)
-			req := &nodepb.CancelRequest{Number: f.first.GetNumber(), Seed: prepared.GetRecord().GetCancellation().GetSeed()}
-			must(f.t, errorOf(f.RecordsServer().Cancel(f.Caller(f.t, "deputy", identity.Registrar), req)))
-			f.settle()
-			f.newest = nil
-		}, []string{restrictedA, untouchedB, untouchedC}},
+		{"from a cancelled record to a new submission", (*unitFolder).cancelFirst, []string{restrictedA, untouchedB, untouchedC}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -429,6 +424,48 @@ func TestUnlinkedAmendmentsKeepTheUnitsOwnRestrictions(t *testing.T) {
 
 	f.upgrade()
 	f.wantItems("A 章程 10 secret a", "B 通知 permanent b", untouchedC)
+}
+
+// Nothing could link a new submission later, so it waits, but only if it would lose something.
+func TestNewSubmissionBesideAnOlderMemberWaitsOnlyForDecisions(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for name, decide := range map[string]func(*unitFolder){
+		"nothing":      nil,
+		"a correction": func(f *unitFolder) { f.correct("A", "题名=简章") },
+		"a term":       func(f *unitFolder) { f.extend("A", 2090) },
+		"a hold":       func(f *unitFolder) { f.hold(f.idOf("A")) },
+		"a scan":       func(f *unitFolder) { f.addScan("A", "added", false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newUnitFolderAt(t, registry.MinLevel)
+			if decide != nil {
+				decide(f)
+			}
+			f.cancelFirst()
+
+			id := f.submit()
+			must(t, errorOf(ingest.SubmissionsServer{Service: f.Ingest}.Decide(f.staff, &nodepb.DecideRequest{Id: id.Hex(), Verdict: "accept"})))
+			f.Register(t)
+
+			waits := decide != nil
+			wantEqual(t, "it is registered before the upgrade", f.State(t, id).Phase == intake.Registered, !waits)
+			wantEqual(t, "it names the centre that it waits for", strings.Contains(f.Pipeline.LastError(id), "held up by 330000"), waits)
+		})
+	}
+}
+
+// cancelFirst has two officers cancel the first record. The unit's next submission is then no amendment.
+func (f *unitFolder) cancelFirst() {
+	f.t.Helper()
+	prepared, err := f.RecordsServer().PrepareCancellation(f.staff, &nodepb.PrepareCancellationRequest{Number: f.first.GetNumber(), Reason: "误登"})
+	must(f.t, err)
+	req := &nodepb.CancelRequest{Number: f.first.GetNumber(), Seed: prepared.GetRecord().GetCancellation().GetSeed()}
+	must(f.t, errorOf(f.RecordsServer().Cancel(f.Caller(f.t, "deputy", identity.Registrar), req)))
+
+	f.settle()
+	f.newest = nil
 }
 
 // upgrade reports this build's level, and runs the job that links the amendments.

@@ -54,16 +54,16 @@ func (s *Service) LinkSome(ctx context.Context) (int, error) {
 func (s *Service) linkWaiting(ctx context.Context) (failed error) {
 	var left []uint64
 	for i, seq := range s.unlinked {
-		if !s.c.Ledger.Takes(linkCommand(s.c.Centre, seq, nil)) || ctx.Err() != nil {
+		err := s.link(ctx, seq, left)
+		if ledger.Waits(err) || ctx.Err() != nil { // the others would wait too
 			left = append(left, s.unlinked[i:]...)
 			break
 		}
 
-		err := s.link(ctx, seq, left)
 		if err != nil {
 			left = append(left, seq)
 		}
-		if err != nil && !errors.Is(err, rpc.ErrNotPublished) && !errors.Is(err, errEarlierWaits) && !ledger.Waits(err) {
+		if err != nil && !errors.Is(err, rpc.ErrNotPublished) && !errors.Is(err, errEarlierWaits) {
 			failed = errors.Join(failed, err)
 		}
 	}

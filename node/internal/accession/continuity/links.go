@@ -15,8 +15,8 @@ import (
 func (s *Service) Links(c *Continuation) (*registrypb.ItemLinks, error) {
 	links := c.links(c.Pairs)
 
-	// Only an amendment can be linked later. Another record rather does without the links that pass nothing on, than wait.
-	if !c.isAmendment && (len(links) > registry.MaxItemLinks || !s.c.Ledger.Takes(linkCommand(s.c.Centre, 0, nil))) {
+	// Only an amendment can be linked later. Another record does without the links that pass nothing on, if not all fit.
+	if !c.isAmendment && len(links) > registry.MaxItemLinks {
 		lineage := s.c.Ledger.State().Lineage()
 		links = c.links(slices.DeleteFunc(slices.Clone(c.Pairs), func(p Pair) bool { return !p.isWorkedOn() && !p.restricts(lineage, c.Lines[p.Line-1]) }))
 		if err := lineage.Err(); err != nil {
