@@ -25,13 +25,14 @@ const (
 
 type DueRecordsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Registrant    string                 `protobuf:"bytes,1,opt,name=registrant,proto3" json:"registrant,omitempty"`                       // empty = all
-	Days          uint32                 `protobuf:"varint,2,opt,name=days,proto3" json:"days,omitempty"`                                  // whose term ends within so many days; 0 = has ended
-	BeforeSeq     uint64                 `protobuf:"varint,3,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"`       // continues a list, which is newest first
-	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`                                // 0 = 500, the most
-	WithoutTerm   bool                   `protobuf:"varint,5,opt,name=without_term,json=withoutTerm,proto3" json:"without_term,omitempty"` // instead, those whose retention term is not known: an appraisal gives them one
-	WithItems     bool                   `protobuf:"varint,75,opt,name=with_items,json=withItems,proto3" json:"with_items,omitempty"`      // also the items that are due of records that are not
-	AfterItem     uint32                 `protobuf:"varint,76,opt,name=after_item,json=afterItem,proto3" json:"after_item,omitempty"`      // continues the items of the first record
+	Registrant    string                 `protobuf:"bytes,1,opt,name=registrant,proto3" json:"registrant,omitempty"`                             // empty = all
+	Days          uint32                 `protobuf:"varint,2,opt,name=days,proto3" json:"days,omitempty"`                                        // whose term ends within so many days; 0 = has ended
+	BeforeSeq     uint64                 `protobuf:"varint,3,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"`             // continues a list, which is newest first
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`                                      // 0 = 500, the most
+	WithoutTerm   bool                   `protobuf:"varint,5,opt,name=without_term,json=withoutTerm,proto3" json:"without_term,omitempty"`       // instead, those whose retention term is not known: an appraisal gives them one
+	WithItems     bool                   `protobuf:"varint,75,opt,name=with_items,json=withItems,proto3" json:"with_items,omitempty"`            // also the items that are due of records that are not
+	AfterItem     uint32                 `protobuf:"varint,76,opt,name=after_item,json=afterItem,proto3" json:"after_item,omitempty"`            // continues the items of the first record
+	EachItemOnce  bool                   `protobuf:"varint,77,opt,name=each_item_once,json=eachItemOnce,proto3" json:"each_item_once,omitempty"` // leave out earlier versions while their items have a later one that is not destroyed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -113,6 +114,13 @@ func (x *DueRecordsRequest) GetAfterItem() uint32 {
 		return x.AfterItem
 	}
 	return 0
+}
+
+func (x *DueRecordsRequest) GetEachItemOnce() bool {
+	if x != nil {
+		return x.EachItemOnce
+	}
+	return false
 }
 
 type DueRecordsReply struct {
@@ -1629,7 +1637,7 @@ var File_node_nodepb_disposal_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
-	"\x1anode/nodepb/disposal.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"\xdd\x01\n" +
+	"\x1anode/nodepb/disposal.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"\x83\x02\n" +
 	"\x11DueRecordsRequest\x12\x1e\n" +
 	"\n" +
 	"registrant\x18\x01 \x01(\tR\n" +
@@ -1642,7 +1650,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"with_items\x18K \x01(\bR\twithItems\x12\x1d\n" +
 	"\n" +
-	"after_item\x18L \x01(\rR\tafterItem\"\x8d\x02\n" +
+	"after_item\x18L \x01(\rR\tafterItem\x12$\n" +
+	"\x0eeach_item_once\x18M \x01(\bR\feachItemOnce\"\x8d\x02\n" +
 	"\x0fDueRecordsReply\x124\n" +
 	"\arecords\x18\x01 \x03(\v2\x1a.dengbei.node.v1.DueRecordR\arecords\x12&\n" +
 	"\x0fnext_before_seq\x18\x02 \x01(\x04R\rnextBeforeSeq\x124\n" +

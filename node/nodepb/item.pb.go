@@ -50,7 +50,7 @@ type Item struct {
 	ProofNamesContainer  bool                   `protobuf:"varint,21,opt,name=proof_names_container,json=proofNamesContainer,proto3" json:"proof_names_container,omitempty"` // Show and Get only: see ItemProofReply
 	Use                  string                 `protobuf:"bytes,19,opt,name=use,proto3" json:"use,omitempty"`                                                               // Show only: ID of an approved request under which the caller may get it now
 	Converts             string                 `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`                                                     // Show only: ID of the item that this centre converted it from
-	Conversions          []*ItemConversion      `protobuf:"bytes,66,rep,name=conversions,proto3" json:"conversions,omitempty"`                                               // Show only: the records in force that this centre converted it to
+	Conversions          []*ItemConversion      `protobuf:"bytes,66,rep,name=conversions,proto3" json:"conversions,omitempty"`                                               // Show only: the records in force that this centre converted it or its scans to
 	Scans                []*ItemScan            `protobuf:"bytes,68,rep,name=scans,proto3" json:"scans,omitempty"`                                                           // Show only: its new scans in force, oldest first. files stays what was first registered
 	ScanOf               string                 `protobuf:"bytes,69,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`                                           // Show and Get only: ID of the item that it is a new scan of
 	ConversionDiffers    bool                   `protobuf:"varint,67,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"`         // as in Record
@@ -69,6 +69,8 @@ type Item struct {
 	ContinuedAs          string                 `protobuf:"bytes,401,opt,name=continued_as,json=continuedAs,proto3" json:"continued_as,omitempty"`                           // Show only: ID of its newest version, if that is another
 	Held                 bool                   `protobuf:"varint,402,opt,name=held,proto3" json:"held,omitempty"`                                                           // Show only: a hold keeps it from being destroyed
 	LiftingBy            string                 `protobuf:"bytes,403,opt,name=lifting_by,json=liftingBy,proto3" json:"lifting_by,omitempty"`                                 // Show only: the officer who has taken the first step to lift that hold
+	FilesReplaced        bool                   `protobuf:"varint,404,opt,name=files_replaced,json=filesReplaced,proto3" json:"files_replaced,omitempty"`                    // Show only: a new scan has taken the place of files, or of those that they were converted from
+	PresentMetadata      []*ItemElement         `protobuf:"bytes,405,rep,name=present_metadata,json=presentMetadata,proto3" json:"present_metadata,omitempty"`               // Show only, if it differs from metadata: with an appraised term, and without what a new scan has made untrue
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -411,6 +413,20 @@ func (x *Item) GetLiftingBy() string {
 	return ""
 }
 
+func (x *Item) GetFilesReplaced() bool {
+	if x != nil {
+		return x.FilesReplaced
+	}
+	return false
+}
+
+func (x *Item) GetPresentMetadata() []*ItemElement {
+	if x != nil {
+		return x.PresentMetadata
+	}
+	return nil
+}
+
 type ItemScan struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`              // as an item of its own record
@@ -419,8 +435,9 @@ type ItemScan struct {
 	Reason             string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	Files              []*ItemFile            `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
 	RegisteredAtMillis int64                  `protobuf:"varint,6,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"`
-	Opened             bool                   `protobuf:"varint,7,opt,name=opened,proto3" json:"opened,omitempty"` // the opening review has opened both it and its item
-	Closed             string                 `protobuf:"bytes,8,opt,name=closed,proto3" json:"closed,omitempty"`  // as in Item
+	Opened             bool                   `protobuf:"varint,7,opt,name=opened,proto3" json:"opened,omitempty"`     // the opening review has opened both it and its item
+	Closed             string                 `protobuf:"bytes,8,opt,name=closed,proto3" json:"closed,omitempty"`      // as in Item
+	Replaced           bool                   `protobuf:"varint,9,opt,name=replaced,proto3" json:"replaced,omitempty"` // by a later scan
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -511,6 +528,13 @@ func (x *ItemScan) GetClosed() string {
 	return ""
 }
 
+func (x *ItemScan) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
+}
+
 type ItemConversion struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Record             string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"` // registration number; each of its files is an item
@@ -518,6 +542,7 @@ type ItemConversion struct {
 	SizeBytes          uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	RegisteredAtMillis int64                  `protobuf:"varint,4,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"`
 	ConversionDiffers  bool                   `protobuf:"varint,5,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // as in Record
+	Replaced           bool                   `protobuf:"varint,6,opt,name=replaced,proto3" json:"replaced,omitempty"`                                            // a new scan has replaced the files that it was made from
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -583,6 +608,13 @@ func (x *ItemConversion) GetRegisteredAtMillis() int64 {
 func (x *ItemConversion) GetConversionDiffers() bool {
 	if x != nil {
 		return x.ConversionDiffers
+	}
+	return false
+}
+
+func (x *ItemConversion) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
 	}
 	return false
 }
@@ -915,7 +947,7 @@ type ItemProofReply struct {
 	Check             *PaperCheck            `protobuf:"bytes,5,opt,name=check,proto3" json:"check,omitempty"`
 	AuthorityName     string                 `protobuf:"bytes,6,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"` // as in CertificateReply
 	UnitName          string                 `protobuf:"bytes,7,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`                // at the registration
-	Changes           []*LaterEvent          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`                                  // of this item, as in RecordStatus
+	Changes           []*LaterEvent          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`                                  // of this item, as in RecordStatus; also extended, with a year, or kept_for_ever after an appraisal
 	Caveats           []*Caveat              `protobuf:"bytes,68,rep,name=caveats,proto3" json:"caveats,omitempty"`                                 // of its record, without names
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -1423,7 +1455,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xb7\v\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xa9\f\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1474,7 +1506,9 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\fcontinued_as\x18\x91\x03 \x01(\tR\vcontinuedAs\x12\x13\n" +
 	"\x04held\x18\x92\x03 \x01(\bR\x04held\x12\x1e\n" +
 	"\n" +
-	"lifting_by\x18\x93\x03 \x01(\tR\tliftingBy\"\xf9\x01\n" +
+	"lifting_by\x18\x93\x03 \x01(\tR\tliftingBy\x12&\n" +
+	"\x0efiles_replaced\x18\x94\x03 \x01(\bR\rfilesReplaced\x12H\n" +
+	"\x10present_metadata\x18\x95\x03 \x03(\v2\x1c.dengbei.node.v1.ItemElementR\x0fpresentMetadata\"\x95\x02\n" +
 	"\bItemScan\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x1a\n" +
@@ -1483,14 +1517,16 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x05files\x18\x05 \x03(\v2\x19.dengbei.node.v1.ItemFileR\x05files\x120\n" +
 	"\x14registered_at_millis\x18\x06 \x01(\x03R\x12registeredAtMillis\x12\x16\n" +
 	"\x06opened\x18\a \x01(\bR\x06opened\x12\x16\n" +
-	"\x06closed\x18\b \x01(\tR\x06closed\"\xbe\x01\n" +
+	"\x06closed\x18\b \x01(\tR\x06closed\x12\x1a\n" +
+	"\breplaced\x18\t \x01(\bR\breplaced\"\xda\x01\n" +
 	"\x0eItemConversion\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x120\n" +
 	"\x14registered_at_millis\x18\x04 \x01(\x03R\x12registeredAtMillis\x12-\n" +
-	"\x12conversion_differs\x18\x05 \x01(\bR\x11conversionDiffers\"g\n" +
+	"\x12conversion_differs\x18\x05 \x01(\bR\x11conversionDiffers\x12\x1a\n" +
+	"\breplaced\x18\x06 \x01(\bR\breplaced\"g\n" +
 	"\bItemFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1d\n" +
 	"\n" +
@@ -1608,28 +1644,29 @@ var file_node_nodepb_item_proto_depIdxs = []int32{
 	2,  // 2: dengbei.node.v1.Item.conversions:type_name -> dengbei.node.v1.ItemConversion
 	1,  // 3: dengbei.node.v1.Item.scans:type_name -> dengbei.node.v1.ItemScan
 	5,  // 4: dengbei.node.v1.Item.revisions:type_name -> dengbei.node.v1.ItemRevision
-	3,  // 5: dengbei.node.v1.ItemScan.files:type_name -> dengbei.node.v1.ItemFile
-	6,  // 6: dengbei.node.v1.ItemRevision.changes:type_name -> dengbei.node.v1.ElementChange
-	15, // 7: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
-	16, // 8: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
-	17, // 9: dengbei.node.v1.ItemProofReply.caveats:type_name -> dengbei.node.v1.Caveat
-	13, // 10: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
-	14, // 11: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
-	3,  // 12: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
-	0,  // 13: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
-	7,  // 14: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
-	7,  // 15: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
-	11, // 16: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
-	9,  // 17: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
-	0,  // 18: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
-	8,  // 19: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
-	12, // 20: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
-	10, // 21: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
-	18, // [18:22] is the sub-list for method output_type
-	14, // [14:18] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	4,  // 5: dengbei.node.v1.Item.present_metadata:type_name -> dengbei.node.v1.ItemElement
+	3,  // 6: dengbei.node.v1.ItemScan.files:type_name -> dengbei.node.v1.ItemFile
+	6,  // 7: dengbei.node.v1.ItemRevision.changes:type_name -> dengbei.node.v1.ElementChange
+	15, // 8: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
+	16, // 9: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
+	17, // 10: dengbei.node.v1.ItemProofReply.caveats:type_name -> dengbei.node.v1.Caveat
+	13, // 11: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
+	14, // 12: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
+	3,  // 13: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
+	0,  // 14: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
+	7,  // 15: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
+	7,  // 16: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
+	11, // 17: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
+	9,  // 18: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
+	0,  // 19: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
+	8,  // 20: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
+	12, // 21: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
+	10, // 22: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
+	19, // [19:23] is the sub-list for method output_type
+	15, // [15:19] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_item_proto_init() }

@@ -6910,6 +6910,7 @@ type FoundRecord struct {
 	Item                string                 `protobuf:"bytes,5,opt,name=item,proto3" json:"item,omitempty"`                                                             // of a file inside a ZIP or TAR file: ID of its item. There is no manifest then
 	ItemProof           []byte                 `protobuf:"bytes,6,opt,name=item_proof,json=itemProof,proto3" json:"item_proof,omitempty"`                                  // of that item; empty until a published checkpoint covers it
 	ProofNamesContainer bool                   `protobuf:"varint,7,opt,name=proof_names_container,json=proofNamesContainer,proto3" json:"proof_names_container,omitempty"` // see ItemProofReply
+	Standing            *LaterEvent            `protobuf:"bytes,8,opt,name=standing,proto3" json:"standing,omitempty"`                                                     // of the file, if it differs from the record's: in_force, destroyed or rescanned. Its subject is the item
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -6991,6 +6992,13 @@ func (x *FoundRecord) GetProofNamesContainer() bool {
 		return x.ProofNamesContainer
 	}
 	return false
+}
+
+func (x *FoundRecord) GetStanding() *LaterEvent {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
 }
 
 type SearchedCentre struct {
@@ -12472,7 +12480,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x10FindRecordsReply\x122\n" +
 	"\x05found\x18\x01 \x03(\v2\x1c.dengbei.node.v1.FoundRecordR\x05found\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12;\n" +
-	"\bsearched\x18\x03 \x03(\v2\x1f.dengbei.node.v1.SearchedCentreR\bsearched\"\xf7\x01\n" +
+	"\bsearched\x18\x03 \x03(\v2\x1f.dengbei.node.v1.SearchedCentreR\bsearched\"\xb0\x02\n" +
 	"\vFoundRecord\x12/\n" +
 	"\x06record\x18\x01 \x01(\v2\x17.dengbei.node.v1.RecordR\x06record\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12 \n" +
@@ -12481,7 +12489,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04item\x18\x05 \x01(\tR\x04item\x12\x1d\n" +
 	"\n" +
 	"item_proof\x18\x06 \x01(\fR\titemProof\x122\n" +
-	"\x15proof_names_container\x18\a \x01(\bR\x13proofNamesContainer\"Z\n" +
+	"\x15proof_names_container\x18\a \x01(\bR\x13proofNamesContainer\x127\n" +
+	"\bstanding\x18\b \x01(\v2\x1b.dengbei.node.v1.LaterEventR\bstanding\"Z\n" +
 	"\x0eSearchedCentre\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x16\n" +
 	"\x06unread\x18\x02 \x01(\x04R\x06unread\x12\x18\n" +
@@ -13337,180 +13346,181 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	95,  // 65: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
 	96,  // 66: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
 	79,  // 67: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	98,  // 68: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 69: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	100, // 70: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	101, // 71: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	102, // 72: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	101, // 73: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	103, // 74: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	103, // 75: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	105, // 76: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	115, // 77: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	114, // 78: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	80,  // 79: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	125, // 80: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	126, // 81: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	116, // 82: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	131, // 83: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	132, // 84: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	133, // 85: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	131, // 86: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
-	184, // 87: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
-	136, // 88: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	137, // 89: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	138, // 90: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	139, // 91: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	139, // 92: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	143, // 93: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	144, // 94: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	151, // 95: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 96: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	157, // 97: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	167, // 98: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 99: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 100: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 101: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 102: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	18,  // 103: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	22,  // 104: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	24,  // 105: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	26,  // 106: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	28,  // 107: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	35,  // 108: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	37,  // 109: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	39,  // 110: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	149, // 111: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	152, // 112: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	154, // 113: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	155, // 114: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	158, // 115: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	161, // 116: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	159, // 117: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
-	41,  // 118: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	43,  // 119: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	45,  // 120: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	30,  // 121: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	31,  // 122: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	30,  // 123: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 124: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	168, // 125: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	47,  // 126: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	47,  // 127: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	65,  // 128: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	67,  // 129: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	69,  // 130: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	71,  // 131: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	72,  // 132: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	67,  // 133: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	73,  // 134: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	78,  // 135: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	78,  // 136: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	93,  // 137: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	97,  // 138: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	78,  // 139: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	82,  // 140: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	83,  // 141: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	78,  // 142: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 143: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	84,  // 144: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	104, // 145: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	106, // 146: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	108, // 147: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	109, // 148: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	110, // 149: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	112, // 150: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	117, // 151: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	119, // 152: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	121, // 153: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	123, // 154: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	127, // 155: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	129, // 156: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	134, // 157: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	140, // 158: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 159: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	185, // 160: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	141, // 161: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	145, // 162: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	147, // 163: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 164: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 165: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	163, // 166: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	165, // 167: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 168: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 169: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 170: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 171: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	19,  // 172: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	23,  // 173: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	25,  // 174: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	27,  // 175: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	29,  // 176: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	36,  // 177: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	38,  // 178: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	40,  // 179: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	150, // 180: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	153, // 181: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 182: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	156, // 183: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 184: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	162, // 185: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	160, // 186: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
-	42,  // 187: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	44,  // 188: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	46,  // 189: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	32,  // 190: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	32,  // 191: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	32,  // 192: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	34,  // 193: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	169, // 194: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	52,  // 195: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	52,  // 196: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	66,  // 197: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	60,  // 198: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	60,  // 199: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	60,  // 200: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	60,  // 201: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	68,  // 202: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	74,  // 203: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	79,  // 204: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	92,  // 205: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	94,  // 206: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	99,  // 207: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	89,  // 208: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	79,  // 209: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	79,  // 210: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	68,  // 211: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	76,  // 212: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	85,  // 213: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	105, // 214: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	107, // 215: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	105, // 216: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	105, // 217: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	111, // 218: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	113, // 219: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	118, // 220: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	120, // 221: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	122, // 222: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	124, // 223: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	128, // 224: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	130, // 225: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	135, // 226: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	131, // 227: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 228: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	186, // 229: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	142, // 230: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	146, // 231: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	148, // 232: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 233: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 234: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	164, // 235: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	166, // 236: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	168, // [168:237] is the sub-list for method output_type
-	99,  // [99:168] is the sub-list for method input_type
-	99,  // [99:99] is the sub-list for extension type_name
-	99,  // [99:99] is the sub-list for extension extendee
-	0,   // [0:99] is the sub-list for field type_name
+	178, // 68: dengbei.node.v1.FoundRecord.standing:type_name -> dengbei.node.v1.LaterEvent
+	98,  // 69: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 70: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	100, // 71: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	101, // 72: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	102, // 73: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	101, // 74: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	103, // 75: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	103, // 76: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	105, // 77: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	115, // 78: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	114, // 79: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	80,  // 80: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	125, // 81: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	126, // 82: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	116, // 83: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	131, // 84: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	132, // 85: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	133, // 86: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	131, // 87: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	184, // 88: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	136, // 89: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	137, // 90: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	138, // 91: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	139, // 92: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	139, // 93: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	143, // 94: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	144, // 95: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	151, // 96: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 97: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	157, // 98: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	167, // 99: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 100: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 101: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 102: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 103: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	18,  // 104: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	22,  // 105: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	24,  // 106: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	26,  // 107: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	28,  // 108: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	35,  // 109: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	37,  // 110: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	39,  // 111: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	149, // 112: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	152, // 113: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	154, // 114: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	155, // 115: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	158, // 116: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	161, // 117: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	159, // 118: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
+	41,  // 119: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 120: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 121: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 122: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 123: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 124: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 125: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	168, // 126: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 127: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 128: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	65,  // 129: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	67,  // 130: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	69,  // 131: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	71,  // 132: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	72,  // 133: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	67,  // 134: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	73,  // 135: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	78,  // 136: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 137: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	93,  // 138: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	97,  // 139: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	78,  // 140: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	82,  // 141: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	83,  // 142: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	78,  // 143: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 144: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	84,  // 145: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	104, // 146: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	106, // 147: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	108, // 148: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	109, // 149: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	110, // 150: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	112, // 151: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	117, // 152: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	119, // 153: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	121, // 154: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	123, // 155: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	127, // 156: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	129, // 157: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	134, // 158: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	140, // 159: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 160: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	185, // 161: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	141, // 162: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	145, // 163: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	147, // 164: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 165: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 166: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	163, // 167: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	165, // 168: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 169: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 170: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 171: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 172: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 173: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 174: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 175: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 176: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 177: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 178: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 179: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 180: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	150, // 181: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	153, // 182: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 183: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	156, // 184: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 185: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	162, // 186: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	160, // 187: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
+	42,  // 188: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 189: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 190: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 191: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 192: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 193: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 194: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	169, // 195: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 196: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 197: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	66,  // 198: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	60,  // 199: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	60,  // 200: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	60,  // 201: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	60,  // 202: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	68,  // 203: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	74,  // 204: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	79,  // 205: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	92,  // 206: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	94,  // 207: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	99,  // 208: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	89,  // 209: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	79,  // 210: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	79,  // 211: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	68,  // 212: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	76,  // 213: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	85,  // 214: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	105, // 215: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	107, // 216: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	105, // 217: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	105, // 218: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	111, // 219: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	113, // 220: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	118, // 221: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	120, // 222: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	122, // 223: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	124, // 224: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	128, // 225: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	130, // 226: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	135, // 227: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	131, // 228: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 229: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	186, // 230: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	142, // 231: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	146, // 232: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	148, // 233: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 234: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 235: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	164, // 236: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	166, // 237: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	169, // [169:238] is the sub-list for method output_type
+	100, // [100:169] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }

@@ -398,6 +398,7 @@ type Use struct {
 	Unsearched        []string               `protobuf:"bytes,84,rep,name=unsearched,proto3" json:"unsearched,omitempty"`                                                                   // likewise, of an officer's request: imported items, or the first records, with pages that were not searched for secrecy marks
 	UncheckedItems    []string               `protobuf:"bytes,85,rep,name=unchecked_items,json=uncheckedItems,proto3" json:"unchecked_items,omitempty"`                                     // likewise: the items that may have a neighbour's pages
 	ScanEndedItems    []string               `protobuf:"bytes,86,rep,name=scan_ended_items,json=scanEndedItems,proto3" json:"scan_ended_items,omitempty"`                                   // likewise: the items of which a new scan was cancelled or purged, so that replaced files may be back
+	Ended             []string               `protobuf:"bytes,87,rep,name=ended,proto3" json:"ended,omitempty"`                                                                             // Show only, while open or approved: the named items and records that are cancelled, superseded or destroyed
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -596,6 +597,13 @@ func (x *Use) GetUncheckedItems() []string {
 func (x *Use) GetScanEndedItems() []string {
 	if x != nil {
 		return x.ScanEndedItems
+	}
+	return nil
+}
+
+func (x *Use) GetEnded() []string {
+	if x != nil {
+		return x.Ended
 	}
 	return nil
 }
@@ -2220,7 +2228,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xa2\a\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xb8\a\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -2250,7 +2258,8 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"unsearched\x18T \x03(\tR\n" +
 	"unsearched\x12'\n" +
 	"\x0funchecked_items\x18U \x03(\tR\x0euncheckedItems\x12(\n" +
-	"\x10scan_ended_items\x18V \x03(\tR\x0escanEndedItems\x1a9\n" +
+	"\x10scan_ended_items\x18V \x03(\tR\x0escanEndedItems\x12\x14\n" +
+	"\x05ended\x18W \x03(\tR\x05ended\x1a9\n" +
 	"\vTitlesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"B\n" +

@@ -269,6 +269,7 @@ type ListedFile struct {
 	MoreFindings  uint32                 `protobuf:"varint,6,opt,name=more_findings,json=moreFindings,proto3" json:"more_findings,omitempty"`
 	Reference     string                 `protobuf:"bytes,7,opt,name=reference,proto3" json:"reference,omitempty"`   // how the audit log names the file
 	Destroyed     bool                   `protobuf:"varint,75,opt,name=destroyed,proto3" json:"destroyed,omitempty"` // by order, with its item
+	Replaced      bool                   `protobuf:"varint,76,opt,name=replaced,proto3" json:"replaced,omitempty"`   // by a new scan of its item
 	Title         string                 `protobuf:"bytes,8,opt,name=title,proto3" json:"title,omitempty"`           // of its item, if a catalogue gives one
 	Closed        string                 `protobuf:"bytes,9,opt,name=closed,proto3" json:"closed,omitempty"`         // of a record: why the caller cannot view it now: request, shared, trade-secret, withheld, limits or unavailable
 	unknownFields protoimpl.UnknownFields
@@ -357,6 +358,13 @@ func (x *ListedFile) GetReference() string {
 func (x *ListedFile) GetDestroyed() bool {
 	if x != nil {
 		return x.Destroyed
+	}
+	return false
+}
+
+func (x *ListedFile) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
 	}
 	return false
 }
@@ -774,6 +782,7 @@ type ReaderCopy struct {
 	Recipient     string                 `protobuf:"bytes,2,opt,name=recipient,proto3" json:"recipient,omitempty"`
 	MadeAtMillis  int64                  `protobuf:"varint,3,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"`
 	Check         *PaperCheck            `protobuf:"bytes,4,opt,name=check,proto3" json:"check,omitempty"` // of the item; absent if the public page would show a description that the reader may not have
+	Ended         *LaterEvent            `protobuf:"bytes,5,opt,name=ended,proto3" json:"ended,omitempty"` // why the item is no longer in force; absent while it is
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -836,11 +845,18 @@ func (x *ReaderCopy) GetCheck() *PaperCheck {
 	return nil
 }
 
+func (x *ReaderCopy) GetEnded() *LaterEvent {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
 var File_node_nodepb_viewer_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/viewer.proto\x12\x0fdengbei.node.v1\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
+	"\x18node/nodepb/viewer.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
 	"\x16SubmissionFilesRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12#\n" +
@@ -860,7 +876,7 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x05files\x18\x01 \x03(\v2\x1b.dengbei.node.v1.ListedFileR\x05files\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\rR\n" +
-	"nextOffset\"\xb8\x02\n" +
+	"nextOffset\"\xd4\x02\n" +
 	"\n" +
 	"ListedFile\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x12\n" +
@@ -871,7 +887,8 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\bfindings\x18\x05 \x03(\v2\x1c.dengbei.node.v1.FileFindingR\bfindings\x12#\n" +
 	"\rmore_findings\x18\x06 \x01(\rR\fmoreFindings\x12\x1c\n" +
 	"\treference\x18\a \x01(\tR\treference\x12\x1c\n" +
-	"\tdestroyed\x18K \x01(\bR\tdestroyed\x12\x14\n" +
+	"\tdestroyed\x18K \x01(\bR\tdestroyed\x12\x1a\n" +
+	"\breplaced\x18L \x01(\bR\breplaced\x12\x14\n" +
 	"\x05title\x18\b \x01(\tR\x05title\x12\x16\n" +
 	"\x06closed\x18\t \x01(\tR\x06closed\"\x8b\x01\n" +
 	"\vFileFinding\x12\x12\n" +
@@ -911,13 +928,14 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\tlast_page\x18\b \x01(\rR\blastPage\x12\x12\n" +
 	"\x04path\x18P \x01(\tR\x04path\x12\x14\n" +
 	"\x05found\x18Q \x01(\tR\x05found\x12/\n" +
-	"\x04copy\x18R \x01(\v2\x1b.dengbei.node.v1.ReaderCopyR\x04copy\"\x9d\x01\n" +
+	"\x04copy\x18R \x01(\v2\x1b.dengbei.node.v1.ReaderCopyR\x04copy\"\xd0\x01\n" +
 	"\n" +
 	"ReaderCopy\x12\x18\n" +
 	"\aarchive\x18\x01 \x01(\tR\aarchive\x12\x1c\n" +
 	"\trecipient\x18\x02 \x01(\tR\trecipient\x12$\n" +
 	"\x0emade_at_millis\x18\x03 \x01(\x03R\fmadeAtMillis\x121\n" +
-	"\x05check\x18\x04 \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check2\xc6\x03\n" +
+	"\x05check\x18\x04 \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check\x121\n" +
+	"\x05ended\x18\x05 \x01(\v2\x1b.dengbei.node.v1.LaterEventR\x05ended2\xc6\x03\n" +
 	"\x06Viewer\x12s\n" +
 	"\x0fSubmissionFiles\x12'.dengbei.node.v1.SubmissionFilesRequest\x1a\x1e.dengbei.node.v1.FileListReply\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\t\n" +
@@ -956,25 +974,27 @@ var file_node_nodepb_viewer_proto_goTypes = []any{
 	(*FilePageReply)(nil),          // 7: dengbei.node.v1.FilePageReply
 	(*ReaderCopy)(nil),             // 8: dengbei.node.v1.ReaderCopy
 	(*PaperCheck)(nil),             // 9: dengbei.node.v1.PaperCheck
+	(*LaterEvent)(nil),             // 10: dengbei.node.v1.LaterEvent
 }
 var file_node_nodepb_viewer_proto_depIdxs = []int32{
-	3, // 0: dengbei.node.v1.FileListReply.files:type_name -> dengbei.node.v1.ListedFile
-	4, // 1: dengbei.node.v1.ListedFile.findings:type_name -> dengbei.node.v1.FileFinding
-	8, // 2: dengbei.node.v1.FilePageReply.copy:type_name -> dengbei.node.v1.ReaderCopy
-	9, // 3: dengbei.node.v1.ReaderCopy.check:type_name -> dengbei.node.v1.PaperCheck
-	0, // 4: dengbei.node.v1.Viewer.SubmissionFiles:input_type -> dengbei.node.v1.SubmissionFilesRequest
-	1, // 5: dengbei.node.v1.Viewer.RecordFiles:input_type -> dengbei.node.v1.RecordFilesRequest
-	5, // 6: dengbei.node.v1.Viewer.SubmissionPage:input_type -> dengbei.node.v1.SubmissionPageRequest
-	6, // 7: dengbei.node.v1.Viewer.RecordPage:input_type -> dengbei.node.v1.RecordPageRequest
-	2, // 8: dengbei.node.v1.Viewer.SubmissionFiles:output_type -> dengbei.node.v1.FileListReply
-	2, // 9: dengbei.node.v1.Viewer.RecordFiles:output_type -> dengbei.node.v1.FileListReply
-	7, // 10: dengbei.node.v1.Viewer.SubmissionPage:output_type -> dengbei.node.v1.FilePageReply
-	7, // 11: dengbei.node.v1.Viewer.RecordPage:output_type -> dengbei.node.v1.FilePageReply
-	8, // [8:12] is the sub-list for method output_type
-	4, // [4:8] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	3,  // 0: dengbei.node.v1.FileListReply.files:type_name -> dengbei.node.v1.ListedFile
+	4,  // 1: dengbei.node.v1.ListedFile.findings:type_name -> dengbei.node.v1.FileFinding
+	8,  // 2: dengbei.node.v1.FilePageReply.copy:type_name -> dengbei.node.v1.ReaderCopy
+	9,  // 3: dengbei.node.v1.ReaderCopy.check:type_name -> dengbei.node.v1.PaperCheck
+	10, // 4: dengbei.node.v1.ReaderCopy.ended:type_name -> dengbei.node.v1.LaterEvent
+	0,  // 5: dengbei.node.v1.Viewer.SubmissionFiles:input_type -> dengbei.node.v1.SubmissionFilesRequest
+	1,  // 6: dengbei.node.v1.Viewer.RecordFiles:input_type -> dengbei.node.v1.RecordFilesRequest
+	5,  // 7: dengbei.node.v1.Viewer.SubmissionPage:input_type -> dengbei.node.v1.SubmissionPageRequest
+	6,  // 8: dengbei.node.v1.Viewer.RecordPage:input_type -> dengbei.node.v1.RecordPageRequest
+	2,  // 9: dengbei.node.v1.Viewer.SubmissionFiles:output_type -> dengbei.node.v1.FileListReply
+	2,  // 10: dengbei.node.v1.Viewer.RecordFiles:output_type -> dengbei.node.v1.FileListReply
+	7,  // 11: dengbei.node.v1.Viewer.SubmissionPage:output_type -> dengbei.node.v1.FilePageReply
+	7,  // 12: dengbei.node.v1.Viewer.RecordPage:output_type -> dengbei.node.v1.FilePageReply
+	9,  // [9:13] is the sub-list for method output_type
+	5,  // [5:9] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_viewer_proto_init() }
@@ -982,6 +1002,7 @@ func file_node_nodepb_viewer_proto_init() {
 	if File_node_nodepb_viewer_proto != nil {
 		return
 	}
+	file_node_nodepb_message_proto_init()
 	file_node_nodepb_paper_proto_init()
 	file_node_nodepb_rule_proto_init()
 	type x struct{}
