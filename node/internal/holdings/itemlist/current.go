@@ -156,6 +156,9 @@ func (c *Current) describe() *item.Item {
 		describeTermCode(&it)
 	}
 	c.describeTerm(&it)
+	if HasCorrectedTerm(c.Item) { // that overrules the appraisal of an earlier archive
+		it.Metadata = slices.DeleteFunc(slices.Clone(it.Metadata), func(e item.Element) bool { return e.Name == AppraisedElement })
+	}
 	if len(c.Renditions.Scans()) == 0 {
 		return &it
 	}

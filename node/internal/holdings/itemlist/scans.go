@@ -99,3 +99,33 @@ func (s itemScans) replace(files uint64) bool {
 	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > files }
 	return slices.Contains(s.passedOver, files) || slices.ContainsFunc(s.read, replaces)
 }
+
+// MayHaveReplacedFiles reports, without reading a list, whether [Current.Replaced] may hold for one of a record's items.
+func (l *Lists) MayHaveReplacedFiles(rec *registrypb.Record) bool {
+	original, err := l.Original(rec)
+	lineage := l.ledger.State().Lineage()
+	scanned := original.Scans || len(lineage.Scans(rec))+len(lineage.Scans(original.Record)) > 0
+	return scanned || err != nil || lineage.Err() != nil
+}
+
+// ReplacedFiles reports by their full paths which of a record's files new scans have replaced for all the items that have them.
+func (l *Lists) ReplacedFiles(ctx context.Context, rec *registrypb.Record) (map[string]bool, error) {
+	if !l.MayHaveReplacedFiles(rec) {
+		return nil, nil
+	}
+
+	files := map[string]bool{}
+	err := l.EachCurrent(ctx, rec, func(c *Current) error {
+		replaced, _ := c.Replaced() // an unread scan says nothing about the other items
+		for _, f := range c.Item.Files {
+			if forOthers, isShared := files[f.FullPath()]; !isShared || forOthers {
+				files[f.FullPath()] = replaced
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}

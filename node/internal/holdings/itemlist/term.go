@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/registry"
 	"dengbei/registry/item"
 )
@@ -11,6 +12,34 @@ import (
 // AppraisedUntil returns the end of the longest term that an appraisal has given to any version of an item, to its record, or to the
 // item that it is a rendition of. It is 0 if there is none, and may be [registry.KeptForEver].
 func (c *Current) AppraisedUntil() (millis int64) { return c.appraisedUntil }
+
+// ExtendedUntil is [Current.AppraisedUntil], but 0 if the item's stated term has become longer still.
+func (c *Current) ExtendedUntil() (millis int64) {
+	until, it := c.AppraisedUntil(), c.Item
+	if until == 0 || until == registry.KeptForEver {
+		return until
+	}
+
+	years, err := strconv.Atoi(it.Retention)
+	hasEnd := err == nil && it.Year != 0 && !c.TermIsCode
+	endsLater := hasEnd && it.Year+years > registry.Year(until-1)
+	if endsLater || it.Retention == item.Permanent {
+		return 0
+	}
+	return until
+}
+
+// Extension returns [Current.ExtendedUntil] as a change for the papers that show a certified term, or nothing.
+func (c *Current) Extension() recordinfo.Standing {
+	switch until := c.ExtendedUntil(); until {
+	case 0:
+		return nil
+	case registry.KeptForEver:
+		return recordinfo.Standing{{Reason: recordinfo.KeptForEver}}
+	default:
+		return recordinfo.Standing{{Reason: recordinfo.Extended, Detail: strconv.Itoa(registry.Year(until - 1))}}
+	}
+}
 
 func appraisedUntil(lineage *registry.Lineage, e *Entry) int64 {
 	given := []int64{lineage.KeptUntil(e.Version())}

@@ -41,6 +41,15 @@ func ViewFile(f item.File) *nodepb.ItemFile {
 	return &nodepb.ItemFile{Path: f.FullPath(), SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256, Sm3: f.SM3}
 }
 
+// ViewElements returns metadata as the API shows it. The result is never nil.
+func ViewElements(metadata []item.Element) []*nodepb.ItemElement {
+	all := []*nodepb.ItemElement{}
+	for _, e := range metadata {
+		all = append(all, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
+	}
+	return all
+}
+
 // ViewRevisions returns the corrections of an item as the API shows them. Who made them and why is for officers.
 func ViewRevisions(it *item.Item, forOfficer bool) (all []*nodepb.ItemRevision) {
 	for _, r := range it.Revisions() {

@@ -28,13 +28,22 @@ const (
 	Continued Reason = "continued" // by a later version with the same files
 	Rescanned Reason = "rescanned" // a new scan has replaced its files
 	ScanAdded Reason = "scan_added"
+
+	// By an appraisal. Only the papers that show a certified term have these:
+	Extended    Reason = "extended"
+	KeptForEver Reason = "kept_for_ever"
 )
 
 // Change is one thing that has happened to a record.
 type Change struct {
 	Reason   Reason
 	AtMillis int64
-	Detail   string // the number of the amendment, the ID of a version or a scan, or how many items
+	Detail   string // the number of the amendment, the ID of a version or a scan, how many items, or the last year of a term
+}
+
+// Event returns a change for an answer about a subject.
+func (c Change) Event(subject string) *nodepb.LaterEvent {
+	return &nodepb.LaterEvent{AtMillis: c.AtMillis, Kind: string(c.Reason), Subject: subject, Detail: c.Detail}
 }
 
 // Standing is what has happened to a record, the decisive change first. The public page, signed reports, papers and offline sets all take a
@@ -102,7 +111,7 @@ func (s Standing) has(reasons ...Reason) bool {
 
 // InForce reports whether the registration counts. It does without some of its items.
 func (s Standing) InForce() bool {
-	return slices.Contains([]Reason{InForce, ItemsDestroyed, Continued, Rescanned, ScanAdded}, s.Decisive().Reason)
+	return slices.Contains([]Reason{InForce, ItemsDestroyed, Continued, Rescanned, ScanAdded, Extended, KeptForEver}, s.Decisive().Reason)
 }
 
 // Withheld reports whether the public gets no answer, and nobody a signed report.
@@ -114,7 +123,7 @@ func (s Standing) Gone() bool { return s.has(Disposed, Expired, Purged) }
 // Events returns the changes for an answer about a subject.
 func (s Standing) Events(subject string) (events []*nodepb.LaterEvent) {
 	for _, c := range s {
-		events = append(events, &nodepb.LaterEvent{AtMillis: c.AtMillis, Kind: string(c.Reason), Subject: subject, Detail: c.Detail})
+		events = append(events, c.Event(subject))
 	}
 	return events
 }
