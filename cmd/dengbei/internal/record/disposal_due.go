@@ -130,6 +130,9 @@ func (v dueListView) text(w io.Writer) {
 		}
 	}
 	for _, r := range slices.Concat(v.Records, v.Items) {
+		if r.Held {
+			fmt.Fprintf(w, "%s is held, and is not destroyed until the hold is lifted\n", r.Number)
+		}
 		if r.LeftOut {
 			fmt.Fprintf(w, "%s still has items in the holdings, and is not destroyed until they are withdrawn\n", r.Number)
 		}
@@ -159,6 +162,9 @@ func (v dueListView) writeTable(w io.Writer) error {
 		}
 		if ended := endedNotes[r.State]; ended != "" && !r.LeftOut {
 			note = strings.TrimSpace(ended + " " + note)
+		}
+		if r.Held {
+			note = strings.TrimSpace("暂缓销毁 held " + note)
 		}
 		rows = append(rows, []string{r.Number, "", "", sheet.Cell(r.Registrant), sheet.Cell(r.Title), strconv.Itoa(int(r.Formed)),
 			strconv.Itoa(int(r.Retention)), r.Until, sheet.Cell(r.Code), note})

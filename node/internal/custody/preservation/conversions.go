@@ -112,14 +112,21 @@ func (s *Service) recentlyConverted(ctx context.Context, rec *registrypb.Record)
 	return ordinals, err
 }
 
-// isDueByItem reports whether a record that is due has to stay for a conversion, while some of its items need not.
+// isDueByItem reports whether a record that is due has to stay for a conversion or a hold, while some of its items need not.
 func (s *Service) isDueByItem(ctx context.Context, seq uint64, horizon time.Time) bool {
 	rec, err := s.ledger.State().RecordBySeq(seq)
-	if err != nil || s.records.KeptAsOriginal(rec) == nil {
+	if err != nil {
+		return false
+	}
+	isHeld := s.heldTest(rec)
+	isOriginal := s.records.KeptAsOriginal(rec) != nil
+	if !isOriginal && !isHeld() {
 		return false
 	}
 
 	items, _ := s.itemsIfDue(ctx, rec, horizon) // without them the record is listed
 	kept := s.keptAsOriginals(ctx, rec)
-	return slices.ContainsFunc(items, func(x keptItem) bool { return x.hasContent() && !kept(&x) })
+	return slices.ContainsFunc(items, func(x keptItem) bool {
+		return x.hasContent() && !kept(&x) && (isOriginal || !isHeld(uint32(x.id.Ordinal)))
+	})
 }

@@ -99,6 +99,7 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 	horizon, limit := time.Now().AddDate(0, 0, int(req.GetDays())), int(min(cmp.Or(req.GetLimit(), mostDueRecords), mostDueRecords))
 	reply := &nodepb.DueRecordsReply{NextBeforeSeq: req.GetBeforeSeq()}
 	items := &dueItemsPage{service: s.Service, reply: reply, horizon: horizon, room: itemsPerDueRecord * limit, after: req.GetAfterItem()}
+	items.once = req.GetEachItemOnce()
 	if items.listed, err = s.listedItems(); err != nil {
 		return nil, err
 	}
@@ -118,10 +119,11 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 			if err != nil {
 				return nil, err
 			}
-			if x != nil && req.GetWithItems() && !req.GetWithoutTerm() && s.isDueByItem(ctx, row.Seq, horizon) {
-				x = nil
+			isOpen := x != nil && !listed[row.Seq]
+			if isOpen && req.GetWithItems() && !req.GetWithoutTerm() && s.isDueByItem(ctx, row.Seq, horizon) {
+				x, isOpen = nil, false
 			}
-			if x != nil && !listed[row.Seq] {
+			if isOpen && !(items.once && s.hasOnlyEarlierVersions(ctx, row.Seq)) {
 				reply.Records = append(reply.Records, x)
 			}
 			if x == nil && req.GetWithItems() && !req.GetWithoutTerm() {
@@ -158,6 +160,9 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 		return nil, nil
 	}
 	if known == withoutTerm || known && (until.IsZero() || !until.Before(horizon)) {
+		return nil, nil
+	}
+	if withoutTerm && s.allItemsGotTerms(ctx, rec) {
 		return nil, nil
 	}
 	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
@@ -213,6 +218,9 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 		a.Records = append(a.Records, x)
 	}
 	if err := s.checkVersions(doomedItems(a)); err != nil {
+		return nil, err
+	}
+	if err := s.checkNotHeld(doomedItems(a)); err != nil {
 		return nil, err
 	}
 	if err := s.addScans(a); err != nil {

@@ -237,6 +237,20 @@ func (s *Service) isHeld(rec *registrypb.Record, ordinals ...uint32) bool {
 	return s.heldTest(rec)(ordinals...)
 }
 
+// checkNotHeld refuses a verdict to destroy what a hold keeps. The registry does not know which item a conversion belongs to.
+func (s *Service) checkNotHeld(doomed []*registrypb.AppraisedItems) error {
+	for _, x := range doomed {
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		if err != nil {
+			return err
+		}
+		if s.isHeld(rec, x.GetOrdinals()...) {
+			return message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrHeld)
+		}
+	}
+	return nil
+}
+
 // isHeldIn reports whether a hold stops what an appraisal destroys of a record. Scans wait with all that waits of their items' records.
 func (s *Service) isHeldIn(a *registrypb.Appraisal, rec *registrypb.Record, ordinals ...uint32) bool {
 	o, err := s.lists.Original(rec)

@@ -107,6 +107,7 @@ type dueItemsPage struct {
 	room    int    // for items
 	after   uint32 // the items of the first record up to here were on earlier pages
 	records int    // that have something on the page
+	once    bool   // an item is listed only in its newest version that has content
 }
 
 // add adds the due items of a record that is not due as a whole. If the page is full before the last of them, it says where the next one begins.
@@ -139,10 +140,14 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 		return x.hasContent() && x.end.before(p.horizon) && !isListed(x) && !isOriginal(x)
 	}
 	staying := items.staying(isDue)
+	lineage := s.ledger.State().Lineage()
 	container, containerEnd, before := &nodepb.KeptContainer{Record: of}, termEnd(0), len(p.reply.GetItems())
 	for i := range items {
 		x := &items[i]
 		if !isDue(x) {
+			continue
+		}
+		if p.once && isEarlierVersion(lineage, registry.Version{Record: rec, Ordinal: x.id.Ordinal}) {
 			continue
 		}
 		switch shared := staying.count(x); {
@@ -169,7 +174,7 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 	if withContainer || len(p.reply.GetItems()) > before {
 		p.records++
 	}
-	return full, nil
+	return full, lineage.Err()
 }
 
 // maxListedBytes bounds a title or code in a list of items, so that the longest list fits into one answer.

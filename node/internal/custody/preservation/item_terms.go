@@ -186,8 +186,23 @@ func among(ordinals []uint32) func(*keptItem) bool {
 // mayMixTerms reports whether the items of a record can have different terms.
 func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 	uniform := []string{delivery.FormFolder, delivery.FormCase, delivery.FormDocument, delivery.FormStream}
-	decided := len(rec.GetItemVerdicts())+len(rec.GetContinues()) > 0 || rec.GetCorrections() != 0
-	return rec.GetSeries() == "" && rec.GetScanOf() == nil && (decided || !slices.Contains(uniform, records.PackageForm(hidden)))
+	return rec.GetSeries() == "" && rec.GetScanOf() == nil && (mayHaveGivenTerms(rec) || !slices.Contains(uniform, records.PackageForm(hidden)))
+}
+
+// mayHaveGivenTerms reports whether an appraisal, a correction or an earlier version may have given a term to one of a record's items.
+func mayHaveGivenTerms(rec *registrypb.Record) bool {
+	return len(rec.GetItemVerdicts())+len(rec.GetContinues()) > 0 || rec.GetCorrections() != 0
+}
+
+// allItemsGotTerms reports whether a record that was registered without a term has no item without one any more. It is false if the items
+// cannot be read.
+func (s *Service) allItemsGotTerms(ctx context.Context, rec *registrypb.Record) bool {
+	if !mayHaveGivenTerms(rec) {
+		return false
+	}
+	items, err := s.itemsOf(ctx, rec)
+	lacksTerm := func(x keptItem) bool { return !x.Accompanying && !x.destroyed && x.end == unknownEnd }
+	return err == nil && !slices.ContainsFunc(items, lacksTerm)
 }
 
 // lastItemEnd returns the end of an item's term that the record's own may fall short of; 0 if there is none. That is a term that an item was

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
@@ -111,6 +112,26 @@ func continuedOf(rec *registrypb.Record, x *registrypb.AppraisedItems) (all []re
 
 func hasContent(v registry.Version) bool {
 	return v.Record.GetPurgedAtMillis() == 0 && v.Record.GetDestroyedAtMillis() == 0 && registry.ItemDestroyedAt(v.Record, v.Ordinal) == 0
+}
+
+// isEarlierVersion reports whether an item has a later version that is not destroyed.
+func isEarlierVersion(lineage *registry.Lineage, v registry.Version) bool {
+	return slices.ContainsFunc(lineage.Later(v), hasContent)
+}
+
+// hasOnlyEarlierVersions reports whether [isEarlierVersion] holds for all that is left of a record. It is false if that cannot be read.
+func (s *Service) hasOnlyEarlierVersions(ctx context.Context, seq uint64) bool {
+	rec, err := s.ledger.State().RecordBySeq(seq)
+	if err != nil || len(rec.GetContinuedBy()) == 0 {
+		return false
+	}
+
+	lineage, only := s.ledger.State().Lineage(), true
+	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		only = only && (c.Item.Accompanying || c.Destroyed() || isEarlierVersion(lineage, c.Version()))
+		return lineage.Err()
+	})
+	return only && err == nil
 }
 
 // doomed returns what an order destroys.
