@@ -27,7 +27,7 @@ import (
 type findView struct {
 	File       string         `json:"file,omitempty"`
 	Digest     string         `json:"digest"`
-	Registered bool           `json:"registered"` // by a record that is in force
+	Registered bool           `json:"registered"` // and in force, in at least one record
 	Certain    bool           `json:"certain"`    // everything that the node answers for was looked through
 	Records    []foundView    `json:"records"`
 	More       bool           `json:"more,omitempty"` // more records than these hold the file
@@ -41,6 +41,41 @@ type foundView struct {
 	Manifest    string `json:"manifest,omitempty"`
 	Item        string `json:"item,omitempty"` // of a file inside a ZIP or TAR file
 	ItemProof   string `json:"item_proof,omitempty"`
+
+	// If the file stands otherwise than its record:
+	FileState string `json:"file_state,omitempty"` // in_force, destroyed or rescanned
+	FileItem  string `json:"file_item,omitempty"`
+	FileEnded string `json:"file_ended_at,omitempty"`
+}
+
+func foundOf(x *nodepb.FoundRecord) foundView {
+	standing := x.GetStanding()
+	return foundView{
+		recordView: recordOf(x.GetRecord()), FilePath: x.GetPath(), Certificate: string(x.GetCertificate()), Manifest: string(x.GetManifest()),
+		Item: x.GetItem(), ItemProof: string(x.GetItemProof()),
+		FileState: standing.GetKind(), FileItem: standing.GetSubject(), FileEnded: term.Instant(standing.GetAtMillis()),
+	}
+}
+
+// counts reports whether the file is in force in this record.
+func (v foundView) counts() bool {
+	if v.FileState == "" {
+		return !ended(v.State)
+	}
+	return v.FileState == "in_force"
+}
+
+// fileNote words how a file stands otherwise than its record.
+func (v foundView) fileNote() string {
+	switch v.FileState {
+	case "in_force":
+		return fmt.Sprintf("its item %s stays in the holdings", v.FileItem)
+	case "destroyed":
+		return fmt.Sprintf("it was destroyed with item %s on %s", v.FileItem, v.FileEnded)
+	case "rescanned":
+		return fmt.Sprintf("a new scan of item %s has replaced it on %s", v.FileItem, v.FileEnded)
+	}
+	return fmt.Sprintf("item %s is %s", v.FileItem, v.FileState)
 }
 
 type searchedView struct {
@@ -61,7 +96,8 @@ those of the centres below it; a registrant is told about its own. Names and cop
 With --proof DIR the certificate of each record found is written there, with the list of the record's files: its SHA-256 stands in
 the certificate, and the file's digest in the list.
 
-A record that was cancelled, superseded or destroyed is shown, and does not count.
+A record that was cancelled, superseded or destroyed is shown, and does not count. Nor does a file that was destroyed with its item, or
+that a new scan has replaced. One whose item an amendment has left out still counts.
 
 Exit status 0: all are registered; 1: one is not; 3: one was not found, and not everything could be looked through.`,
 		Args: cobra.ArbitraryArgs,
@@ -164,8 +200,8 @@ func (v *findView) take(r *nodepb.FindRecordsReply) {
 	v.Registered, v.Certain, v.More = false, true, r.GetMore()
 	v.Records, v.Searched = []foundView{}, []searchedView{}
 	for _, x := range r.GetFound() {
-		v.Records = append(v.Records, foundView{recordOf(x.GetRecord()), x.GetPath(), string(x.GetCertificate()), string(x.GetManifest()), x.GetItem(), string(x.GetItemProof())})
-		v.Registered = v.Registered || !ended(x.GetRecord().GetState())
+		found := foundOf(x)
+		v.Records, v.Registered = append(v.Records, found), v.Registered || found.counts()
 	}
 	if v.More && !v.Registered { // one of those that are not shown may be in force
 		v.Certain = false
@@ -210,6 +246,9 @@ func (v *findView) writeProof(dir string) error {
 func (v *findView) text(w io.Writer) {
 	for _, r := range v.Records {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", term.Safe(v.name()), r.State, cli.MarkNumber(r.Number, r.Provisional), r.Registered, term.Safe(rpc.MarkTitle(r.Title, r.Differs)))
+		if r.FileState != "" {
+			fmt.Fprintf(w, "\tbut\t%s\n", term.Safe(r.fileNote()))
+		}
 	}
 	if v.More {
 		fmt.Fprintf(w, "%s\tand more\tin records that are not shown\n", term.Safe(v.name()))

@@ -16,6 +16,11 @@ import (
 func TestFindIsHonest(t *testing.T) {
 	found := []*nodepb.FoundRecord{{Record: &nodepb.Record{Record: &registrypb.Record{Number: "330102-2026-000001-8"}}, Certificate: []byte("c"), Manifest: []byte("m")}}
 	cancelled := []*nodepb.FoundRecord{{Record: &nodepb.Record{State: "cancelled", Record: found[0].Record.Record}, Certificate: []byte("c"), Manifest: []byte("m")}}
+	standing := func(state, kind string) *nodepb.FindRecordsReply {
+		return &nodepb.FindRecordsReply{Found: []*nodepb.FoundRecord{{
+			Record: &nodepb.Record{State: state, Record: found[0].Record.Record}, Manifest: []byte("m"), Standing: &nodepb.LaterEvent{Kind: kind, Subject: "X-0001"},
+		}}}
+	}
 	for _, tt := range []struct {
 		name       string
 		give       *nodepb.FindRecordsReply
@@ -27,6 +32,9 @@ func TestFindIsHonest(t *testing.T) {
 		{"found", &nodepb.FindRecordsReply{Found: found, Searched: []*nodepb.SearchedCentre{{Centre: "330102", Unread: 7}}}, false, false, "330102-2026-000001-8", true},
 		{"cancelled", &nodepb.FindRecordsReply{Found: cancelled}, true, false, "cancelled", false},
 		{"cancelled, and in more records", &nodepb.FindRecordsReply{Found: cancelled, More: true}, false, true, "cancelled", false},
+		{"destroyed with its item", standing("certified", "destroyed"), true, false, "destroyed with item X-0001", false},
+		{"replaced by a scan", standing("certified", "rescanned"), true, false, "new scan of item X-0001", false},
+		{"left out of an amendment", standing("superseded", "in_force"), false, false, "X-0001 stays", true},
 		{"not there", &nodepb.FindRecordsReply{Searched: []*nodepb.SearchedCentre{{Centre: "330102"}, {Centre: "330105"}}}, true, false, "in the records of 330102, 330105", false},
 		{"a list was not read", &nodepb.FindRecordsReply{Searched: []*nodepb.SearchedCentre{{Centre: "330102", Unread: 7}}}, false, true, "7 records of centre 330102", false},
 		{"a centre is away", &nodepb.FindRecordsReply{Searched: []*nodepb.SearchedCentre{{Centre: "330102"}, {Centre: "330105", Failure: "no answer"}}}, false, true, "centre 330105: no answer", false},

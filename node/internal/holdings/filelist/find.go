@@ -41,6 +41,9 @@ func (f *Lists) Find(ctx context.Context, file digest.Digest, registrant string)
 			continue
 		}
 		x, err := f.Prove(ctx, rec, file)
+		if x != nil && err == nil {
+			x.Standing, err = f.standingOf(ctx, rec, file)
+		}
 		if ctx.Err() != nil {
 			return nil, false, nil, ctx.Err()
 		}
@@ -54,6 +57,19 @@ func (f *Lists) Find(ctx context.Context, file digest.Digest, registrant string)
 		}
 	}
 	return found, more, searched, nil
+}
+
+// standingOf returns what has become of a file, or nil if it stands as its record does.
+func (f *Lists) standingOf(ctx context.Context, rec *registrypb.Record, file digest.Digest) (*nodepb.LaterEvent, error) {
+	standings, err := f.lists.FileStandings(ctx, rec)
+	if itemlist.IsGone(err) && len(registry.DestroyedItems(rec)) == 0 { // the record's own state is all that is left to say
+		return nil, nil
+	}
+	x, differs := standings[file.Hex()]
+	if err != nil || !differs {
+		return nil, err
+	}
+	return x.Ended.Event(x.Item.String()), nil
 }
 
 // Prove looks for a file in the list that a record's leaf commits to. It returns nil if it is not there.
