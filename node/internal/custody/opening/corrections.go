@@ -52,6 +52,28 @@ func (s *Service) Reviewed(ctx context.Context, e *itemlist.Entry) (bool, error)
 	return d != nil && d.reviewedDescription(e.Item) == e.Item, err
 }
 
+// isReviewedWhole reports whether an opened item still has the description that was reviewed, and no scan that is not opened.
+// openedScans keeps [Service.Opened] by the position of a record.
+func (s *Service) isReviewedWhole(ctx context.Context, c *itemlist.Current, d *decision, openedScans map[uint64]map[int]bool) (_ bool, err error) {
+	if d.reviewedDescription(c.Item) != c.Item || c.Unread != nil {
+		return false, nil
+	}
+
+	for _, part := range c.Renditions.Present() {
+		if part == c.Entry {
+			continue
+		}
+		seq := part.Record.GetSeq()
+		if openedScans[seq] == nil {
+			openedScans[seq], err = s.Opened(ctx, part.Record)
+		}
+		if err != nil || !openedScans[seq][part.ID.Ordinal] {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
 func (e entry) hasUnreviewedText() bool { return e.state == stateOpened && e.public != e.it }
 
 // isListedUnder reports whether an item belongs to a state, or to "" for any.

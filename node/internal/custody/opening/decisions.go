@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
@@ -60,34 +62,60 @@ func (s *Service) registeredDecisions(seq uint64) (map[int]*decision, error) {
 	return last, errors.Join(s.dropClosedSince(seq, last), s.dropClosedConversions(seq, last))
 }
 
-// Opened returns the ordinals of a record's items that are in force, opened and not withdrawn.
-func (s *Service) Opened(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+// decisionsInForce is [Service.decisions] for the items in force. A rendition is opened only with its item.
+func (s *Service) decisionsInForce(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
 	if !registry.MayHaveItemsInForce(rec) {
 		return nil, nil
 	}
 	last, err := s.decisions(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+
+	maps.DeleteFunc(last, func(ordinal int, _ *decision) bool { return !registry.ItemInForce(rec, ordinal) })
+	if err := s.followItems(ctx, rec, last); err != nil {
+		return nil, err
+	}
+	return last, nil
+}
+
+// Opened returns the ordinals of a record's items that are in force, opened and not withdrawn.
+func (s *Service) Opened(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+	last, err := s.decisionsInForce(ctx, rec)
 	opened := map[int]bool{}
 	for ordinal, d := range last {
-		if d.State == stateOpened && registry.ItemInForce(rec, ordinal) {
+		if d.State == stateOpened {
 			opened[ordinal] = true
 		}
-	}
-	if len(opened) > 0 && err == nil {
-		err = s.closeWithItems(ctx, rec, opened)
 	}
 	return opened, err
 }
 
-// Reviews is [Service.Opened] with false for the items that officers have kept closed or withdrawn.
+// Reviews returns by ordinal true for the items that are opened as they are now, and false for those that officers have kept closed or
+// withdrawn. An item that was corrected or scanned after its opening has neither, until that is reviewed too.
 func (s *Service) Reviews(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
-	opened, errOpened := s.Opened(ctx, rec)
-	last, err := s.decisions(ctx, rec)
-
-	reviews := map[int]bool{}
-	for ordinal := range last {
-		reviews[ordinal] = opened[ordinal]
+	last, err := s.decisionsInForce(ctx, rec)
+	if err != nil || len(last) == 0 {
+		return nil, err
 	}
-	return reviews, errors.Join(errOpened, err)
+
+	reviews, openedScans := map[int]bool{}, map[uint64]map[int]bool{}
+	return reviews, s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		d := last[c.ID.Ordinal]
+		if d == nil {
+			return nil
+		}
+		if d.State != stateOpened {
+			reviews[c.ID.Ordinal] = false
+			return nil
+		}
+
+		whole, err := s.isReviewedWhole(ctx, c, d, openedScans)
+		if whole {
+			reviews[c.ID.Ordinal] = true
+		}
+		return err
+	})
 }
 
 func checkBatch(ids []string, reason string) error {

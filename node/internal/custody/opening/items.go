@@ -113,9 +113,22 @@ func (e entry) isHidden() bool { return e.state == stateWithheld || e.state == s
 
 // wasClosed reports a decision not to open it, here or at the archive that it was imported from.
 func (e entry) wasClosed() bool {
-	return e.state == stateClosed || e.state != stateOpened && slices.ContainsFunc(e.it.Metadata, func(m item.Element) bool {
+	return e.state == stateClosed || e.state != stateOpened && wasClosedElsewhere(e.it)
+}
+
+// wasClosedElsewhere also reads what corrections have replaced, since one officer can make those.
+func wasClosedElsewhere(it *item.Item) bool {
+	saysClosed := func(m item.Element) bool {
 		return m.Name == itemlist.ReviewElement && m.Value != itemlist.ReviewOpened
-	})
+	}
+	for _, r := range it.Revisions() {
+		for _, c := range r.Changes {
+			if c.From != "" && saysClosed(item.Element{Name: c.Name, Value: c.From}) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(it.Metadata, saysClosed)
 }
 
 // expectsOpinion reports whether the lack of an opinion is worth a warning. On every imported item it would hide the other warnings, so
@@ -155,7 +168,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if err != nil || !registry.MayHaveItemsInForce(rec) {
 		return err
 	}
-	decided, err := s.decisions(ctx, rec)
+	decided, err := s.decisionsInForce(ctx, rec)
 	if err != nil || len(decided) == 0 && (state == stateOpened || state == stateClosed) {
 		return cmp.Or(asUnavailable(err), ctx.Err())
 	}

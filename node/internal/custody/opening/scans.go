@@ -2,7 +2,6 @@ package opening
 
 import (
 	"context"
-	"maps"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry"
@@ -43,8 +42,11 @@ func (s *Service) reviewable() (all []held, _ error) {
 	return all, nil
 }
 
-// closeWithItems takes from the opened renditions of a record those whose items are not opened.
-func (s *Service) closeWithItems(ctx context.Context, rec *registrypb.Record, opened map[int]bool) error {
+// followItems ends the opening of those renditions in a record whose items are not opened. If an item is kept closed, its renditions are too.
+func (s *Service) followItems(ctx context.Context, rec *registrypb.Record, last map[int]*decision) error {
+	if len(last) == 0 {
+		return nil
+	}
 	o, err := s.c.Lists.Original(rec)
 	if err != nil || o.Record == nil || o.ByUnit || !o.Scans && !holds(o.Record, o.Ordinal(1)) {
 		return err
@@ -55,10 +57,20 @@ func (s *Service) closeWithItems(ctx context.Context, rec *registrypb.Record, op
 		if err != nil {
 			return err
 		}
-		items, err := s.Opened(ctx, original)
-		maps.DeleteFunc(opened, func(n int, _ bool) bool { return o.For(n).Record == part.Record && !items[part.Ordinal(n)] })
+		items, err := s.decisionsInForce(ctx, original)
 		if err != nil {
 			return err
+		}
+
+		for n, own := range last {
+			if own.State != stateOpened || o.For(n).Record != part.Record {
+				continue
+			}
+			if ofItem := items[part.Ordinal(n)]; ofItem == nil {
+				delete(last, n)
+			} else if ofItem.State != stateOpened {
+				last[n] = ofItem
+			}
 		}
 	}
 	return nil
