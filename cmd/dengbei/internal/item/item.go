@@ -47,6 +47,7 @@ type itemView struct {
 	Destroyed       string         `json:"destroyed_at,omitempty"` // its files, without the rest of its record
 	Files           []fileView     `json:"files"`
 	Metadata        []item.Element `json:"metadata,omitempty"`
+	PresentMetadata []item.Element `json:"present_metadata,omitempty"` // if an appraisal or a new scan makes it differ
 	Corrections     []revisionView `json:"corrections,omitempty"`
 	Converts        string         `json:"converts,omitempty"`    // ID of the item that the centre converted it from
 	Conversions     []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
@@ -89,6 +90,9 @@ func viewOf(x *nodepb.Item) itemView {
 	for _, e := range x.GetMetadata() {
 		v.Metadata = append(v.Metadata, item.Element{Name: e.GetName(), Value: e.GetValue()})
 	}
+	for _, e := range x.GetPresentMetadata() {
+		v.PresentMetadata = append(v.PresentMetadata, item.Element{Name: e.GetName(), Value: e.GetValue()})
+	}
 	return v
 }
 
@@ -120,7 +124,11 @@ func (v itemView) text(w io.Writer) {
 	if v.TradeSecret {
 		fmt.Fprintln(w, "label\ttrade secret (商业秘密)")
 	}
-	for _, e := range v.Metadata {
+	metadata := v.Metadata
+	if v.PresentMetadata != nil {
+		metadata = v.PresentMetadata
+	}
+	for _, e := range metadata {
 		fmt.Fprintf(w, "metadata\t%s: %s\n", term.Safe(e.Name), term.Safe(e.Value))
 	}
 	for _, r := range v.Corrections {

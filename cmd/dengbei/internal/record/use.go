@@ -54,6 +54,7 @@ type useView struct {
 	Unsearched     []string        `json:"unsearched,omitempty"`         // imported items or records with pages that were not searched for secrecy marks
 	Unchecked      []string        `json:"unchecked_items,omitempty"`
 	ScanEnded      []string        `json:"scan_ended_items,omitempty"`
+	Ended          []string        `json:"ended,omitempty"` // items and records that are no longer in force
 }
 
 // askedItemView is what the approver of a request has to know of an item.
@@ -112,7 +113,7 @@ func useOf(u *nodepb.Use) useView {
 		Reason: u.GetReason(),
 		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
 		Pending: u.GetPending(), Restricted: u.GetRestrictedNumbers(), MoreRestricted: u.GetMoreRestricted(),
-		Unsearched: u.GetUnsearched(), Unchecked: u.GetUncheckedItems(), ScanEnded: u.GetScanEndedItems(),
+		Unsearched: u.GetUnsearched(), Unchecked: u.GetUncheckedItems(), ScanEnded: u.GetScanEndedItems(), Ended: u.GetEnded(),
 	}
 	for _, x := range u.GetItems() {
 		v.Items = append(v.Items, askedItemOf(x))
@@ -147,6 +148,9 @@ func (v useView) text(w io.Writer) {
 	}
 	if len(v.ScanEnded) > 0 {
 		fmt.Fprintf(w, "look at\tfiles that a cancelled or purged scan may have replaced, in %s\n", term.Safe(strings.Join(v.ScanEnded, " ")))
+	}
+	if len(v.Ended) > 0 {
+		fmt.Fprintf(w, "not in force\tcancelled, superseded or destroyed: %s\n", term.Safe(strings.Join(v.Ended, " ")))
 	}
 	switch {
 	case v.State == "open":

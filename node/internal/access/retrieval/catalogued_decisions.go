@@ -37,13 +37,11 @@ func (d recordDecisions) rowElements(it *itemlist.Current) []*nodepb.ItemElement
 		}
 	}
 
-	switch until := it.AppraisedUntil(); {
+	switch until := it.ExtendedUntil(); {
 	case until == registry.KeptForEver:
 		replace(itemlist.AppraisedElement, "永久")
 	case until > 0:
 		replace(itemlist.AppraisedElement, strconv.Itoa(registry.Year(until-1)))
-	case itemlist.HasCorrectedTerm(it.Item):
-		replace(itemlist.AppraisedElement, "")
 	}
 
 	if holds := d.lineage.Holds(it.Version()); len(holds) > 0 {
@@ -54,13 +52,12 @@ func (d recordDecisions) rowElements(it *itemlist.Current) []*nodepb.ItemElement
 		replace(itemlist.ReviewElement, itemlist.ReviewOpened)
 	} else if decided {
 		replace(itemlist.ReviewElement, itemlist.ReviewClosed)
+	} else if isChanged := len(it.Item.Revisions())+len(it.Renditions.Scans()) > 0; isChanged { // an earlier archive has opened something else
+		described = slices.DeleteFunc(described, func(e item.Element) bool {
+			return e == item.Element{Name: itemlist.ReviewElement, Value: itemlist.ReviewOpened}
+		})
 	}
-
-	elements := []*nodepb.ItemElement{}
-	for _, e := range described {
-		elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
-	}
-	return elements
+	return itemlist.ViewElements(described)
 }
 
 // heldSince returns the day of the oldest hold in force, or "" if all are lifted.

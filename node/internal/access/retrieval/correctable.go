@@ -37,6 +37,25 @@ func (s *Service) dropUnreviewedText(ctx context.Context, g *grant, items []*ite
 		if !reviewed || e.Record.GetScanOf() != nil {
 			items[i] = e.WithoutCorrection()
 		}
+		if !reviewed {
+			blankCorrected(items[i].Item, e.Item)
+		}
 	}
 	return nil
+}
+
+// blankCorrected takes from an item as it was registered the fields that are no longer true. They may be another person's.
+func blankCorrected(registered, now *item.Item) {
+	for field, present := range map[*string]string{
+		&registered.Code: now.Code, &registered.Title: now.Title, &registered.Author: now.Author, &registered.DocumentNumber: now.DocumentNumber,
+		&registered.Date: now.Date, &registered.Fonds: now.Fonds, &registered.Volume: now.Volume, &registered.Retention: now.Retention,
+		&registered.Opening: now.Opening,
+	} {
+		if *field != present {
+			*field = ""
+		}
+	}
+	if registered.Year != now.Year {
+		registered.Year = 0
+	}
 }

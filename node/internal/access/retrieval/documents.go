@@ -38,6 +38,9 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		if err != nil {
 			return nil, err
 		}
+		if err := checkNotDestroyed(e); err != nil {
+			return nil, err
+		}
 		request = cmp.Or(usable...)
 	}
 	if req.GetCopy() {
@@ -90,6 +93,13 @@ func (s *Service) readerCopy(ctx context.Context, a *asked, e *itemlist.Current)
 		return nil, err
 	}
 	made := &nodepb.ReaderCopy{Archive: s.records.ArchiveName(), Recipient: a.request.GetRecipient(), MadeAtMillis: time.Now().UnixMilli()}
+	now, err := s.lists.Now(ctx, e.Record, e.ID.Ordinal)
+	if err != nil {
+		return nil, err
+	}
+	if hasEnded(now.Standing) {
+		made.Ended = now.Standing.Decisive().Event(e.ID.String())
+	}
 
 	// The code shows the item's present description to anybody, and an opening covers only the one that was reviewed.
 	if a.isOpened() {

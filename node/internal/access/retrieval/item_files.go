@@ -38,8 +38,8 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 	}
 	found := &selection{}
 	for _, e := range items {
-		if at := registry.ItemDestroyedAt(e.Record, e.ID.Ordinal); at != 0 {
-			return fmt.Errorf("item %s, on %s: %w", e.ID, registry.FormatTime(at), registry.ErrItemDestroyed)
+		if err := checkNotDestroyed(e); err != nil {
+			return err
 		}
 		found.records = append(found.records, e.Record.GetSeq())
 		for _, f := range e.Item.Files {
@@ -77,6 +77,14 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 		items = items[n:]
 	}
 	return s.endItems(r, g, found.payload)
+}
+
+// checkNotDestroyed comes before the refusals that advise a new request.
+func checkNotDestroyed(e *itemlist.Entry) error {
+	if at := registry.ItemDestroyedAt(e.Record, e.ID.Ordinal); at != 0 {
+		return fmt.Errorf("item %s, on %s: %w", e.ID, registry.FormatTime(at), registry.ErrItemDestroyed)
+	}
+	return nil
 }
 
 func errNotDigitised(id item.ID) error {

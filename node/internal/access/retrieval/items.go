@@ -123,9 +123,10 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if err != nil {
 		return nil, err
 	}
-	v.Retention, v.AppraisedUntilMillis = e.Description.Retention, e.AppraisedUntil()
-	for _, x := range e.Item.Metadata {
-		v.Metadata = append(v.Metadata, &nodepb.ItemElement{Name: x.Name, Value: x.Value})
+	v.Retention, v.AppraisedUntilMillis = e.Description.Retention, e.ExtendedUntil()
+	v.FilesReplaced, _ = e.Replaced() // a scan that cannot be read is listed as such
+	if v.Metadata = itemlist.ViewElements(e.Item.Metadata); !slices.Equal(e.Description.Metadata, e.Item.Metadata) {
+		v.PresentMetadata = itemlist.ViewElements(e.Description.Metadata)
 	}
 	damaged, err := recordinfo.DamagedItems(s.keys, e.Record)
 	if err != nil {
@@ -133,7 +134,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	}
 	v.Damaged = slices.Contains(damaged, e.ID.Ordinal)
 	v.Revisions = itemlist.ViewRevisions(e.Item, !rpc.CallerOf(ctx).Subject.Has(identity.Registrant))
-	if err := s.records.AddConversions(ctx, e.Record, e.ID, v); err != nil {
+	if err := s.records.AddConversions(ctx, e, v); err != nil {
 		return nil, err
 	}
 	if err := s.addVersions(ctx, e.Entry, v); err != nil {
@@ -212,6 +213,9 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 		return nil, err
 	}
 	reply.Changes = now.Standing.Events(e.ID.String())
+	if !now.Standing.Gone() {
+		reply.Changes = append(reply.Changes, found[0].Extension().Events(e.ID.String())...)
+	}
 	if req.GetAsRegistered() {
 		e = e.WithoutCorrection()
 	}

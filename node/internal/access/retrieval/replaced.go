@@ -32,10 +32,7 @@ func (s *Service) replacementsIn(ctx context.Context, number string) *replacemen
 	if err != nil {
 		return &replacements{unknown: true}
 	}
-	original, err := s.lists.Original(rec)
-	lineage := s.ledger.State().Lineage()
-	unscanned := !original.Scans && len(lineage.Scans(rec))+len(lineage.Scans(original.Record)) == 0
-	if unscanned && err == nil && lineage.Err() == nil {
+	if !s.lists.MayHaveReplacedFiles(rec) {
 		return &replacements{}
 	}
 

@@ -35,6 +35,7 @@ func (s *Service) addScans(ctx context.Context, c *itemlist.Current, v *nodepb.I
 		v.Scans = append(v.Scans, &nodepb.ItemScan{
 			Id: scan.ID.String(), Record: scan.ID.Record, Replaces: scan.Replaces, Reason: scan.Reason, Files: itemlist.View(scan.ID, scan.Item).GetFiles(),
 			RegisteredAtMillis: scan.Record.GetRegisteredAtMillis(), Opened: opened[scan.ID.Ordinal], Closed: WhyClosed(closed),
+			Replaced: scan.Replaced,
 		})
 	}
 	return nil

@@ -106,6 +106,8 @@ type useFilter struct {
 	year  useYear
 	words []string
 	items []string // whose archival code the text is
+
+	hadCode func(id string) bool // nil if the text can be no archival code
 }
 
 func (s *Service) useFilterOf(ctx context.Context, req *nodepb.ListUsesRequest) (f useFilter, err error) {
@@ -119,6 +121,8 @@ func (s *Service) useFilterOf(ctx context.Context, req *nodepb.ListUsesRequest) 
 
 	if strings.ContainsAny(folded(req.GetText()), "0123456789") { // a name is found without the index
 		f.items, err = s.search.ByCode(ctx, req.GetText())
+		former := &formerCodes{service: s, code: req.GetText(), known: map[string]bool{}}
+		f.hadCode = func(id string) bool { return former.has(ctx, id) }
 	}
 	if err == nil {
 		f.items, err = s.withEarlierVersions(f.items)
@@ -141,7 +145,10 @@ func (f useFilter) matches(v *nodepb.Use) bool {
 	}
 
 	text := folded(strings.Join([]string{readerOf(v), r.GetPurpose(), r.GetBasis(), use.Words(r.GetSelection())}, "\x00"))
-	return !slices.ContainsFunc(f.words, func(word string) bool { return !strings.Contains(text, folded(word)) && word != v.GetId() })
+	if !slices.ContainsFunc(f.words, func(word string) bool { return !strings.Contains(text, folded(word)) && word != v.GetId() }) {
+		return true
+	}
+	return f.hadCode != nil && slices.ContainsFunc(r.GetSelection().GetItems(), f.hadCode) // last, since it reads item lists
 }
 
 // readerOf is the recipient of a request, or the unit that asks for itself.

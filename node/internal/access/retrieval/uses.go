@@ -401,6 +401,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	s.describeRecords(ctx, v, use.MaxNumbers)
 	s.describeLabels(ctx, v)
 	s.describePages(ctx, u, v)
+	s.describeEnded(ctx, v)
 	refunds, err := s.ledger.State().Refunds(u.Use)
 	if err != nil {
 		return nil, err

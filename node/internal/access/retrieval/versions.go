@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -79,4 +81,73 @@ func (s *Service) withEarlierVersions(ids []string) ([]string, error) {
 		}
 	}
 	return all, lineage.Err()
+}
+
+// describeEnded tells the approver of a request which of the items and records that it names are no longer in force.
+func (s *Service) describeEnded(ctx context.Context, v *nodepb.Use) {
+	if v.GetState() != "open" && v.GetState() != "approved" {
+		return
+	}
+
+	selection := v.GetRequest().GetSelection()
+	for _, number := range selection.GetNumbers() {
+		if rec, err := s.recordWithItems(ctx, number); err == nil && hasEnded(recordinfo.StandingOf(rec)) {
+			v.Ended = append(v.Ended, number)
+		}
+	}
+	for _, text := range selection.GetItems() {
+		id, rec, err := s.recordOf(ctx, text)
+		if err != nil { // it is not given out either
+			continue
+		}
+		if now, err := s.lists.Now(ctx, rec, id.Ordinal); err == nil && hasEnded(now.Standing) {
+			v.Ended = append(v.Ended, text)
+		}
+	}
+}
+
+// hasEnded reports what is cancelled, superseded or destroyed. Nobody is told of a block this way.
+func hasEnded(s recordinfo.Standing) bool { return !s.InForce() && !s.Withheld() }
+
+// formerCodes finds the items that have had an archival code which the search no longer knows them by.
+type formerCodes struct {
+	service *Service
+	code    string
+	known   map[string]bool // by the ID of an item
+}
+
+// has reports whether an item has had the code, in any of its versions that the caller may know. One that cannot be read has not.
+func (f *formerCodes) has(ctx context.Context, text string) bool {
+	if had, known := f.known[text]; known {
+		return had
+	}
+
+	state := f.service.ledger.State()
+	id, _ := item.ParseID(text) // a malformed one has no record
+	rec, err := state.RecordByNumber(id.Record)
+	if err != nil {
+		return false
+	}
+
+	// The registry tells that most items need not be read.
+	versions := state.Lineage().All(registry.Version{Record: rec, Ordinal: id.Ordinal})
+	correctedAt, err := f.service.lists.CorrectedAfter(rec, id.Ordinal, 0)
+	isAsIndexed := err == nil && correctedAt == 0 && len(versions) == 1 && versions[0].InForce()
+
+	f.known[text] = !isAsIndexed && slices.ContainsFunc(versions, func(v registry.Version) bool {
+		isSameItem := v.Link == nil || v.Link.GetReplaces()
+		return isSameItem && f.isOfVersion(ctx, v)
+	})
+	return f.known[text]
+}
+
+func (f *formerCodes) isOfVersion(ctx context.Context, v registry.Version) bool {
+	found, err := f.service.entries(ctx, idOf(v))
+	if err != nil {
+		return false
+	}
+
+	it := found[0].Item
+	had := func(r item.Revision) bool { return search.SameCode(r.Before.Code, f.code) }
+	return search.SameCode(it.Code, f.code) || slices.ContainsFunc(it.Revisions(), had)
 }

@@ -65,6 +65,9 @@ func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest
 		return nil, err
 	}
 	reply, err := s.listRecord(ctx, rec, hidden, req)
+	if err == nil && req.GetAround() == "" {
+		s.markReplaced(ctx, rec, reply.GetFiles())
+	}
 	if err == nil && req.GetAround() == "" && call.RequireOwnCentre(ctx, s.c.Node.Centre) == nil {
 		check := s.c.Retrieval.Viewing(ctx, rec, "", nodepb.ReadLevel_LOCAL)
 		for _, f := range reply.GetFiles() {
@@ -134,6 +137,14 @@ func (s *Server) markDestroyed(ctx context.Context, rec *registrypb.Record, file
 		}
 	}
 	return err
+}
+
+// markReplaced marks the files that new scans have replaced for all their items. A list is of use without the marks.
+func (s *Server) markReplaced(ctx context.Context, rec *registrypb.Record, files []*nodepb.ListedFile) {
+	replaced, _ := s.c.Lists.ReplacedFiles(ctx, rec)
+	for _, f := range files {
+		f.Replaced = replaced[f.GetPath()]
+	}
 }
 
 // filesInBag lists a record whose inspection report went with the purge of another record of its submission.

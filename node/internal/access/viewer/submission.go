@@ -99,8 +99,10 @@ func (s *Server) SubmissionPage(ctx context.Context, req *nodepb.SubmissionPageR
 		return nil, fmt.Errorf("submission %s is %s: the desks see its files from its receipt until the decision, and a record's under a request for use: %w",
 			id.Hex(), state, rpc.ErrState)
 	}
-	if original, ok := recordinfo.ConvertedItem(sub.GetBatch()); ok {
-		return nil, message.New("conversion.not_shown", "item", original.String()).Wrap(rpc.ErrDenied)
+	if source, err := s.c.Records.SourceOf(sub.GetBatch()); err != nil {
+		return nil, err
+	} else if source != nil {
+		return nil, message.New("conversion.not_shown", "item", source.Item.String()).Wrap(rpc.ErrDenied)
 	}
 	list, err := s.filesOf(ctx, id, sub)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -111,17 +112,31 @@ func (s *Service) ItemConversions(ctx context.Context, id item.ID) ([]catalogue.
 	return rows, err
 }
 
-// AddConversions says what an item of one of this centre's records was converted from, and to, as far as the caller may know.
-func (s *Service) AddConversions(ctx context.Context, rec *registrypb.Record, id item.ID, v *nodepb.Item) error {
-	if hidden, err := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
-		if original, ok := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); ok {
-			v.Converts = original.String()
-		}
+// AddConversions says what an item of one of this centre's records was converted from, and what it and its scans were converted to, as far
+// as the caller may know.
+func (s *Service) AddConversions(ctx context.Context, c *itemlist.Current, v *nodepb.Item) error {
+	hidden, _ := s.c.Keys.OpenHidden(c.Record.GetContent().GetSealed()) // its list was read with the same keys
+	source, err := s.SourceOf(hidden.Fields[keyring.HiddenBatch])
+	if err != nil {
+		return err
 	}
+	if source != nil {
+		v.Converts = source.Item.String()
+	}
+
 	if rebuilding, _, err := s.c.Catalogue.Rebuilding(ctx); err != nil || rebuilding {
 		return err
 	}
-	rows, err := s.ItemConversions(ctx, id)
+	for _, r := range c.Renditions {
+		if err := s.addConversionsOf(ctx, r, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Service) addConversionsOf(ctx context.Context, r itemlist.Rendition, v *nodepb.Item) error {
+	rows, err := s.ItemConversions(ctx, r.ID)
 	for _, row := range rows {
 		if converted, err := s.c.Ledger.State().RecordBySeq(row.Seq); err == nil && s.RecordWithin(ctx, converted) {
 			differs, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), row.Seq)
@@ -130,6 +145,7 @@ func (s *Service) AddConversions(ctx context.Context, rec *registrypb.Record, id
 			}
 			v.Conversions = append(v.Conversions, &nodepb.ItemConversion{
 				Record: row.Number, Files: row.Files, SizeBytes: row.Bytes, RegisteredAtMillis: row.RegisteredAt, ConversionDiffers: differs,
+				Replaced: r.Replaced,
 			})
 		}
 	}

@@ -186,7 +186,7 @@ func (c localConn) Invoke(ctx context.Context, method string, request, reply any
 	return err
 }
 
-// pagesToLookAt names those fields of a request that ask for a look at some pages.
+// pagesToLookAt names those fields of a request that ask for a look at some pages or records.
 func pagesToLookAt(u *nodepb.Use) (fields []string) {
 	if len(u.GetUnsearched()) > 0 {
 		fields = append(fields, "unsearched")
@@ -196,6 +196,9 @@ func pagesToLookAt(u *nodepb.Use) (fields []string) {
 	}
 	if len(u.GetScanEndedItems()) > 0 {
 		fields = append(fields, "scan_ended_items")
+	}
+	if len(u.GetEnded()) > 0 {
+		fields = append(fields, "ended")
 	}
 	return fields
 }
