@@ -66,14 +66,7 @@ func whatIsAnItem() question {
 			in + "holdings/recordinfo/fonds.go":      "which fonds has a record",
 			in + "holdings/recordinfo/kept_lists.go": "which labels had a destroyed record",
 
-			in + "holdings/records/conversions.go": "which records go with this one",
-
 			"registry/lineage_scans.go": "whose is a scan; it lies below itemlist",
-
-			in + "accession/conversion/settle.go":      "is a submission a conversion",
-			in + "accession/conversion/recheck.go":     "which file was converted",
-			in + "accession/ingest/own_submissions.go": "is a submission a conversion",
-			in + "access/viewer/submission.go":         "is a submission a conversion",
 		},
 	}
 }

@@ -141,20 +141,20 @@ func (s *Service) recheckRecord(ctx context.Context, r *recheck, seq uint64) err
 	if err != nil && r.Sealed == nil {
 		r.Sealed = &seq
 	}
-	original, ok := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
-	if !ok {
-		return ctx.Err()
+	source, err := recordinfo.SourceOf(s.c.Ledger.State(), hidden.Fields[keyring.HiddenBatch])
+	if source == nil {
+		return errors.Join(err, ctx.Err())
 	}
 	found := differing
 	marked, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), seq)
 	if err == nil && !marked {
-		found, err = s.compareRecord(ctx, rec, original)
+		found, err = s.compareRecord(ctx, rec, source.Item)
 	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		if source, _ := s.c.Ledger.State().RecordByNumber(original.Record); !registry.Lost(rec) && !registry.Lost(source) {
+		if !registry.Lost(rec) && !registry.Lost(source.Record) {
 			s.c.Log.Warn("a conversion is not compared with its original yet", "record", rec.GetNumber(), "err", blame(err))
 		}
 		r.Uncompared = append(r.Uncompared, seq)
@@ -164,7 +164,7 @@ func (s *Service) recheckRecord(ctx context.Context, r *recheck, seq uint64) err
 		r.Equal++
 	default:
 		if !marked {
-			if err := s.mark(ctx, rec, original); err != nil { // as before the first election: the job retries soon
+			if err := s.mark(ctx, rec, source.Item); err != nil { // as before the first election: the job retries soon
 				return fmt.Errorf("mark record %s: %w", rec.GetNumber(), err)
 			}
 		}

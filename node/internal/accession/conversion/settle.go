@@ -141,12 +141,8 @@ func (s *Service) conclude(p pending, f *failure, number string) error {
 // that may be purged or destroyed.
 func (s *Service) eraseUnwanted(context.Context) error {
 	for _, sub := range s.c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected, intake.Returned, intake.Refused}}) {
-		id, ok := recordinfo.ConvertedItem(sub.Batch)
-		if !ok {
-			continue
-		}
-		original, err := s.c.Ledger.State().RecordByNumber(id.Record)
-		if err == nil && (sub.Phase != intake.Inspected || !convertible(original, id)) {
+		source, err := recordinfo.SourceOf(s.c.Ledger.State(), sub.Batch)
+		if source != nil && (sub.Phase != intake.Inspected || !convertible(source.Record, source.Item)) {
 			err = s.c.Quarantine.Erase(sub.ID)
 		}
 		if err != nil {

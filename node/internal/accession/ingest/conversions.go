@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/status/alarm"
 	"dengbei/node/status/message"
@@ -28,7 +29,7 @@ func (d *Pipeline) noteConversions(id digest.Digest, sub *intake.Submission, num
 		return err
 	}
 	by := sub.Registrant
-	if isOwnConversion(sub) {
+	if recordinfo.IsOwnConversion(sub) {
 		by = state.DecidedBy
 	}
 	for i := range sub.Records {

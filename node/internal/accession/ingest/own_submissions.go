@@ -77,9 +77,14 @@ func (s *Service) receiveOwn(ctx context.Context, sub *intake.Submission, open f
 
 // signOwn has the centre's present key take the place of the registrant's, if the centre has made a submission itself.
 func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error {
+	source, err := recordinfo.SourceOf(d.ledger.State(), batch)
+	if err != nil {
+		return err
+	}
+
 	var statement []byte
-	if original, ok := recordinfo.ConvertedItem(batch); ok {
-		c.Converts, statement = original.Record, registry.ConversionStatement(c.GetSubmission(), original.Record)
+	if source != nil {
+		c.Converts, statement = source.Item.Record, registry.ConversionStatement(c.GetSubmission(), source.Item.Record)
 	} else if _, x := recordinfo.ImportOf(batch); x != nil {
 		c.Import, statement = x, registry.ImportStatement(c.GetSubmission(), x)
 	} else if x := c.GetScanOf(); x != nil {
@@ -134,10 +139,5 @@ func (d *Pipeline) notScanOfEnded(sub *intake.Submission) error {
 }
 
 func isOwn(sub *intake.Submission) bool {
-	return isOwnConversion(sub) || recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch)
-}
-
-func isOwnConversion(sub *intake.Submission) bool {
-	original, ok := recordinfo.ConvertedItem(sub.Batch)
-	return ok && len(sub.Records) == 1 && sub.Records[0].Converts == original.Record
+	return recordinfo.IsOwnConversion(sub) || recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch)
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/status/message"
@@ -92,7 +93,9 @@ type scanFindings struct {
 	coverage scanCoverage
 }
 
-func (d *Pipeline) usesOCR(sub *intake.Submission) bool { return d.OCR != nil && !isOwnConversion(sub) }
+func (d *Pipeline) usesOCR(sub *intake.Submission) bool {
+	return d.OCR != nil && !recordinfo.IsOwnConversion(sub)
+}
 
 // readScans has OCR read the heads of each item's first two pages, or of all. After errTurnOver, a failure or a restart it continues from
 // its journal.
