@@ -83,12 +83,9 @@ func (s *Service) isUnwanted(summary intake.Summary) (bool, error) {
 		return false, err
 	}
 
-	// An amendment deletes nothing either: the scan goes to the item's new version, or its registrar returns it.
+	// Nor does an amendment or a cancellation: the scan goes to the item's next version, or its registrar returns it.
 	lineage := s.c.Ledger.State().Lineage()
-	isGone := func(v registry.Version) bool {
-		standing := recordinfo.ItemStanding(v.Record, v.Ordinal)
-		return standing.Gone() || standing.Decisive().Reason == recordinfo.Cancelled
-	}
+	isGone := func(v registry.Version) bool { return recordinfo.ItemStanding(v.Record, v.Ordinal).Gone() }
 	gone := recordinfo.StandingOf(original).Gone() || slices.ContainsFunc(lineage.Scanned(registry.Version{Record: &registrypb.Record{ScanOf: x}}), isGone)
 	if err := errors.Join(err, lineage.Err()); err != nil {
 		return false, err
