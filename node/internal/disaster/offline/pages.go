@@ -53,6 +53,8 @@ type recordView struct {
 	Items                                     []itemView
 	tradeSecret                               bool
 	ConversionDiffers                         bool
+	Restricted                                bool // one of its items is
+	Extended                                  bool // an appraisal has extended the term of one of its items
 }
 
 type itemView struct {
@@ -60,6 +62,10 @@ type itemView struct {
 	Destroyed         bool
 	NotDigitised      bool
 	Files             []link
+
+	Term      string   // as it is now
+	Extension []string // in each language
+	Label     string   // key of its text, unless it has none
 
 	Replaced bool   // its files are
 	Scans    []link // the pages of its present scans, which may be on another medium
@@ -82,11 +88,13 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 	if err != nil {
 		return nil, err
 	}
+	var languages []*certificate.Texts
 	for _, lang := range certificate.Languages() {
 		t, err := certificate.LoadTexts(lang)
 		if err != nil {
 			return nil, err
 		}
+		languages = append(languages, t)
 		if len(changes) > 0 {
 			v.Changes = append(v.Changes, t.Changes(changes))
 		}
@@ -99,12 +107,14 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 		id, it := c.ID, c.Item
 		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Destroyed(), NotDigitised: c.Description.IsNotDigitised()}
 		describeScans(c, &row)
+		describeRestrictions(c, languages, &row)
 		for _, f := range it.Files {
 			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
 			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
 		}
 		if v.tradeSecret = v.tradeSecret || !visibility.Exportable(visibility.Item{}.With(id.Ordinal, it)); !it.Accompanying {
 			v.Items = append(v.Items, row)
+			v.Restricted, v.Extended = v.Restricted || row.Label == labelRestricted, v.Extended || row.Extension != nil
 		}
 		return nil
 	})
@@ -125,6 +135,31 @@ func describeScans(c *itemlist.Current, row *itemView) {
 	}
 }
 
+const labelRestricted, labelTradeSecret = "restricted", "trade_secrets"
+
+// describeRestrictions gives a row the term and the label that its item has now. The catalogue in the bag may say less.
+func describeRestrictions(c *itemlist.Current, languages []*certificate.Texts, row *itemView) {
+	if c.Destroyed() {
+		return
+	}
+
+	extension := rpc.LaterOf(c.Extension().Events(c.ID.String()))
+	var terms []string
+	for _, t := range languages {
+		terms = append(terms, t.Terms([]string{c.Description.Retention}))
+		if len(extension) > 0 {
+			row.Extension = append(row.Extension, t.Changes(extension))
+		}
+	}
+	row.Term = strings.Join(slices.Compact(terms), " ")
+
+	if c.Item.TradeSecret {
+		row.Label = labelTradeSecret
+	} else if c.Item.Restricted {
+		row.Label = labelRestricted
+	}
+}
+
 // indexRows is how many records one page of a medium lists.
 const indexRows = 1000
 
@@ -139,6 +174,7 @@ type indexRow struct {
 	Partial                   bool
 	ConversionDiffers         bool
 	Incomplete                bool // it has a caveat
+	Restricted                bool // one of its items is
 }
 
 func (m *medium) list(row indexRow) error {

@@ -196,7 +196,10 @@ func (m *medium) addReadable(ctx context.Context, rec *registrypb.Record, first 
 	if err != nil && end == 0 {
 		return 0, cmp.Or(m.w.Discard(folder), err)
 	}
-	return end, m.list(indexRow{view.Number, view.Title, view.Unit, folder + "index.html", first > 0 || end > 0, view.ConversionDiffers, len(view.Caveats) > 0})
+	return end, m.list(indexRow{
+		Number: view.Number, Title: view.Title, Unit: view.Unit, Href: folder + "index.html", Partial: first > 0 || end > 0,
+		ConversionDiffers: view.ConversionDiffers, Incomplete: len(view.Caveats) > 0, Restricted: view.Restricted,
+	})
 }
 
 func (m *medium) addFile(ctx context.Context, r *readable, folder string, f bagFile) error {
