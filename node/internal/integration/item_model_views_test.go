@@ -209,7 +209,7 @@ func (m *modelledItem) checkTransfer() {
 	}
 	export := &receivedExport{receivedFile{ctx: m.staff}}
 	if err := (transfer.Server{Service: m.Transfers}).Export(&nodepb.ExportTransferRequest{Id: m.transfer, Layout: "bag"}, export); err != nil {
-		if len(m.kept(false)) > 0 {
+		if len(m.kept(false)) > 0 && !m.cancelled {
 			m.t.Errorf("the transfer's export: %v", err)
 		}
 		return
@@ -224,8 +224,8 @@ func (m *modelledItem) checkTransfer() {
 	}
 	for replaced, view := range map[bool]string{false: "the transfer's files", true: "its replaced files"} {
 		want := m.kept(replaced)
-		if m.cancelled { // its conversions are items of their own, which were not transferred
-			want = slices.DeleteFunc(want, func(text string) bool { return slices.Contains(m.converted(replaced), text) })
+		if m.cancelled {
+			want = nil
 		}
 		m.wantFiles(view, files[replaced], want)
 	}

@@ -34,9 +34,10 @@ type savedBacklog struct {
 		Kept     string         `json:"kept"`
 		Level    registry.Level `json:"level"`
 		LeftOut  bool           `json:"left_out"`
+		Sources  bool           `json:"sources"`
 	} `json:"basis"`
 	Next    uint64     `json:"next"`
-	Waiting [][3]int64 `json:"waiting"`
+	Waiting [][4]int64 `json:"waiting"`
 }
 
 func TestBacklogOutlivesARestart(t *testing.T) {

@@ -255,7 +255,7 @@ func exportTransfer(ctx context.Context, a *cli.App, req *nodepb.ExportTransferR
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintf(w, "%d items written to %s and read back, SHA-256 %s\n", v.Items, v.File, v.SHA256)
 			for _, name := range v.Omitted {
-				fmt.Fprintf(w, "omitted\t%s: a trade secret or in a file with one, blocked or destroyed\n", name)
+				fmt.Fprintf(w, "omitted\t%s: a trade secret or in a file with one, cancelled, blocked or destroyed\n", name)
 			}
 		})
 	})

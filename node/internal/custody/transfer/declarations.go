@@ -114,7 +114,7 @@ func (s *Service) article21(ctx context.Context, x *registrypb.Transfer, in *reg
 // Counts are about the items of completed transfers. Sealed and Unread count records.
 type Counts struct{ Items, Undeclared, Sealed, Unread int }
 
-// Count measures article 21 for the transfers that were completed in a period. It leaves out what is blocked or destroyed.
+// Count measures article 21 for the transfers that were completed in a period. It counts only the items in force.
 func (s *Service) Count(ctx context.Context, within func(millis int64) bool) (n Counts, _ error) {
 	var complete []*registrypb.Transfer
 	err := s.c.Ledger.State().Transfers(s.c.Node.Centre, nil, false, func(x *registrypb.Transfer) bool {
@@ -127,10 +127,13 @@ func (s *Service) Count(ctx context.Context, within func(millis int64) bool) (n 
 		_, form := s.Stated(x)
 		for _, in := range x.GetRecords() {
 			rec, err := s.c.Ledger.State().RecordBySeq(in.GetSeq())
+			if err == nil && !registry.MayHaveItemsInForce(rec) {
+				continue
+			}
 			o, unknown := s.outcomeOf(x, in.GetSeq())
 			if err = cmp.Or(err, unknown); err == nil && storage.NotDestroyed(rec) == nil {
 				err = s.c.Lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
-					if own := form.For(it); !it.Accompanying && takes(in, id.Ordinal) {
+					if own := form.For(it); !it.Accompanying && takes(in, id.Ordinal) && registry.ItemInForce(rec, id.Ordinal) {
 						if n.Items++; slices.Contains(own[:], "") || OpeningOf(it, in.GetOpening()) == "" {
 							n.Undeclared++
 						}

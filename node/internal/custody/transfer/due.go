@@ -10,6 +10,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
@@ -38,6 +39,7 @@ type unitBacklog struct {
 type term struct {
 	seq                  uint64
 	registered, deadline int64 // milliseconds
+	source               int64 // of the centre's own conversion: the position of the record that it was made from, plus one
 }
 
 func (t term) until(custody string) int64 {
@@ -81,6 +83,10 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 		if rec, err = s.c.Ledger.State().RecordBySeq(t.seq); err != nil {
 			return false
 		}
+		var inCustody bool
+		if inCustody, err = s.hasSourceInCustody(t); inCustody || err != nil {
+			return inCustody
+		}
 		if registry.Transferable(rec) == nil && registry.CurrentUnit(rec) == unit {
 			due = append(due, t)
 		}
@@ -88,6 +94,15 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 	})
 	s.saveBacklog(unit, b)
 	return due, err
+}
+
+// hasSourceInCustody reports a conversion that the centre has made of what its archive has already. The unit has nothing to hand over.
+func (s *Service) hasSourceInCustody(t term) (bool, error) {
+	if t.source == 0 {
+		return false, nil
+	}
+	source, err := s.c.Ledger.State().BehindBlock(uint64(t.source - 1))
+	return source.GetTransferredAtMillis() != 0 || source.GetScanOf() != nil, err
 }
 
 // settled reports whether a record can never enter a transfer again. One that is blocked, or in a transfer that is not complete, may come back.
@@ -133,14 +148,21 @@ func (s *Service) follow(ctx context.Context, unit string, b *unitBacklog) error
 
 // termOf counts from the year of registration if the record does not say when it was formed.
 func (s *Service) termOf(rec *registrypb.Record, level registry.Level) (_ term, unsealed bool) {
+	t := term{seq: rec.GetSeq(), registered: rec.GetRegisteredAtMillis()}
 	var terms catalogue.Terms
 	if hidden, err := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
-		terms, unsealed = records.SealedTerms(hidden), true
+		source, err := s.c.Records.SourceOf(hidden.Fields[keyring.HiddenBatch])
+		if source != nil && source.Record != nil {
+			t.source = int64(source.Record.GetSeq()) + 1
+		}
+		terms, unsealed = records.SealedTerms(hidden), err == nil
 	}
+
 	if terms.Formed == 0 {
 		terms.Formed = registry.Year(rec.GetRegisteredAtMillis())
 	}
-	return term{rec.GetSeq(), rec.GetRegisteredAtMillis(), registry.Transfer(terms.Formed, terms.Digitised, level).UnixMilli()}, unsealed
+	t.deadline = registry.Transfer(terms.Formed, terms.Digitised, level).UnixMilli()
+	return t, unsealed
 }
 
 // dueThisYear is what a unit with central custody has to transfer by the end of this year.

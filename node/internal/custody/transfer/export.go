@@ -29,6 +29,7 @@ import (
 	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/life"
 	"dengbei/registry/papers/form"
 	"dengbei/registry/registrypb"
 )
@@ -141,7 +142,7 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if storage.NotDestroyed(rec) != nil {
+		if storage.NotDestroyed(rec) != nil || registry.StateOf(rec) == life.Cancelled {
 			e.omitted = append(e.omitted, rec.GetNumber())
 			continue
 		}
@@ -278,6 +279,9 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 			return e.writeConversion(ctx, c)
 		}
 		noteArchived(it, rec.Record)
+		if !it.Accompanying && !c.InForce() { // its later version needs a transfer of its own
+			it.Metadata = append(it.Metadata, item.Element{Name: "已被更正替代", Value: rec.GetEnded().GetSuccessor()})
+		}
 		if differs {
 			it.Metadata = append(it.Metadata, item.Element{Name: "转换比对", Value: rpc.ConversionDiffersMark})
 		}

@@ -15,7 +15,6 @@ import (
 	"dengbei/registry"
 	names "dengbei/registry/inspection/transfer"
 	"dengbei/registry/item"
-	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -66,7 +65,7 @@ func (e *export) findConversions(ctx context.Context, rec *registrypb.Record) er
 			return err
 		}
 		transferred := slices.ContainsFunc(e.x.GetRecords(), func(in *registrypb.TransferredRecord) bool { return in.GetSeq() == conversion.GetSeq() })
-		if o.Converted == 0 || registry.StateOf(rec) == life.Cancelled || differs || transferred || !registry.MayHaveItemsInForce(conversion) {
+		if o.Converted == 0 || differs || transferred || !registry.MayHaveItemsInForce(conversion) {
 			continue
 		}
 

@@ -18,7 +18,7 @@ const saveEvery = 256
 type savedBacklog struct {
 	Basis   backlogBasis `json:"basis"`
 	Next    uint64       `json:"next"`
-	Waiting [][3]int64   `json:"waiting"` // position, registration, deadline
+	Waiting [][4]int64   `json:"waiting"` // position, registration, deadline, source
 }
 
 // backlogBasis changes with a merger, an assignment, and a registry that was restored from an earlier state.
@@ -29,13 +29,14 @@ type backlogBasis struct {
 	Kept     string         `json:"kept"`
 	Level    registry.Level `json:"level"`
 	LeftOut  bool           `json:"left_out"` // release 0.5 dropped superseded records with left-out items
+	Sources  bool           `json:"sources"`  // release 0.6 did not note those of conversions
 }
 
 func (s *Service) basisAt(logSize uint64) (backlogBasis, error) {
 	state := s.c.Ledger.State()
 	root, errRoot := state.Root(logSize)
 	here, err := state.Divisions().Of(s.c.Node.Centre)
-	return backlogBasis{logSize, hex.EncodeToString(root[:]), s.backlog.assigned, strings.Join(state.Kept(s.c.Node.Centre), " "), here.Level, true}, cmp.Or(errRoot, err)
+	return backlogBasis{logSize, hex.EncodeToString(root[:]), s.backlog.assigned, strings.Join(state.Kept(s.c.Node.Centre), " "), here.Level, true, true}, cmp.Or(errRoot, err)
 }
 
 func backlogName(unit string) string { return digest.Of([]byte(unit)).Hex() }
@@ -49,7 +50,7 @@ func (s *Service) loadBacklog(unit string) *unitBacklog {
 	}
 	b := &unitBacklog{next: saved.Next}
 	for _, t := range saved.Waiting {
-		b.waiting = append(b.waiting, term{uint64(t[0]), t[1], t[2]})
+		b.waiting = append(b.waiting, term{uint64(t[0]), t[1], t[2], t[3]})
 	}
 	return b
 }
@@ -62,7 +63,7 @@ func (s *Service) saveBacklog(unit string, b *unitBacklog) {
 	basis, err := s.basisAt(s.c.Ledger.State().Size())
 	saved := savedBacklog{Basis: basis, Next: b.next}
 	for _, t := range b.waiting {
-		saved.Waiting = append(saved.Waiting, [3]int64{int64(t.seq), t.registered, t.deadline})
+		saved.Waiting = append(saved.Waiting, [4]int64{int64(t.seq), t.registered, t.deadline, t.source})
 	}
 	if err == nil && datadir.SaveProgress(s.c.Node, datadir.Backlog, backlogName(unit), saved) == nil {
 		b.unsaved = 0
