@@ -127,3 +127,15 @@ func (c *Catalogue) Units(ctx context.Context, authorities []string, before int6
 	}
 	return all, nil
 }
+
+// UnitsWithCancelled returns the registrants that keep a cancelled record.
+func (c *Catalogue) UnitsWithCancelled(ctx context.Context) ([]string, error) {
+	query := fmt.Sprintf("SELECT DISTINCT registrant FROM record WHERE ended = %d AND ended > 0", Cancelled) // as the partial index has it
+	ids, err := whole(ctx, c, func(tx *sql.Tx, _ progress) ([]string, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, id *string) error { return rows.Scan(id) }, query)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list units with cancelled records: %w", err)
+	}
+	return ids, nil
+}

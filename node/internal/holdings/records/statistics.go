@@ -77,6 +77,8 @@ type census struct {
 	service  *Service
 	enrolled []*registrypb.Registrant
 	units    map[string][]*registrypb.Unit // by code, as far as they were read: areas overlap
+
+	withCancelled *[]string // IDs of the units that have a cancelled record, once they were read
 }
 
 // coverage counts the units that the register has in an area at an instant, and those of them that had a record by then.
@@ -85,7 +87,7 @@ func (c *census) coverage(ctx context.Context, area string, until int64) (*nodep
 	if err != nil {
 		return nil, err
 	}
-	begun, err := c.service.c.Catalogue.Units(ctx, codes, until)
+	begun, err := c.begun(ctx, codes, until)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +116,47 @@ func (c *census) coverage(ctx context.Context, area string, until int64) (*nodep
 		}
 	}
 	return sum, nil
+}
+
+// begun returns the units of some authorities that had a record by an instant. One that is cancelled now does not count.
+func (c *census) begun(ctx context.Context, codes []string, until int64) (map[string]bool, error) {
+	begun, err := c.service.c.Catalogue.Units(ctx, codes, until)
+	if err != nil {
+		return nil, err
+	}
+	if c.withCancelled == nil {
+		ids, err := c.service.c.Catalogue.UnitsWithCancelled(ctx)
+		if err != nil {
+			return nil, err
+		}
+		c.withCancelled = &ids
+	}
+
+	for _, id := range *c.withCancelled {
+		if !begun[id] {
+			continue
+		}
+		if begun[id], err = c.hadUncancelled(ctx, id, until); err != nil {
+			return nil, err
+		}
+	}
+	return begun, nil
+}
+
+// hadUncancelled reports whether a unit had a record by an instant that is neither cancelled nor an annual report.
+func (c *census) hadUncancelled(ctx context.Context, unit string, until int64) (bool, error) {
+	for _, ended := range []catalogue.Ended{catalogue.InForce, catalogue.Superseded, catalogue.Destroyed} {
+		rows, _, err := c.service.c.Catalogue.List(ctx, catalogue.Filter{Registrant: unit, Formerly: true, Ended: ended, Until: until})
+		if err != nil {
+			return false, err
+		}
+		for _, row := range rows { // no unit has a whole page of reports
+			if rec, err := c.service.c.Ledger.State().BehindBlock(row.Seq); err != nil || rec.GetContent().GetReportYear() == 0 {
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
 }
 
 // targets returns those of the configuration that lie within an area, nil for all, with what was reached.
