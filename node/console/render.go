@@ -70,6 +70,7 @@ func (r *renderer) functions() template.FuncMap {
 		"standing": func(x *nodepb.CopyStanding) verdict.Standing { return verdict.StandingOf(jobConsole{r.c, r.v}, x) },
 		"coded":    rpc.MessageOf,
 		"caveats":  func(all []*nodepb.Caveat) string { return r.v.l.shared.Caveats(rpc.CaveatsOf(all)) },
+		"change":   func(e *nodepb.LaterEvent) string { return r.v.l.shared.Changes(rpc.LaterOf([]*nodepb.LaterEvent{e})) },
 		"uncoded":  func(text string) *message.Message { return &message.Message{Text: text} },
 		"explain":  func(key string) string { return config.Explain(key, r.v.l.lang) },
 

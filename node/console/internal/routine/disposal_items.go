@@ -3,6 +3,7 @@ package routine
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 
 	"dengbei/node/nodepb"
@@ -22,12 +23,17 @@ func (r *Request) itemVerdicts(f *Form, items []*nodepb.DueRecordItem, choices [
 		forAll := f.Select("items-"+rec.GetNumber(), "", optional, choices)
 		f.Label(r.Text("disposals.all_items", n), r.Text("disposals.all_items_hint", rec.GetNumber()))
 		for _, it := range items[:n] {
-			verdicts = appendVerdict(verdicts, it.GetId(), cmp.Or(f.Select(it.GetId(), "", optional, choices), forAll))
+			verdict := f.Select(it.GetId(), "", optional, choicesFor(it.GetRecord(), choices))
+			if isSpared := it.GetRecord().GetHeld() && forAll == "destroy"; !isSpared {
+				verdict = cmp.Or(verdict, forAll)
+			}
+			verdicts = appendVerdict(verdicts, it.GetId(), verdict)
+
 			hints := []string{r.Text("disposals.ended", cmp.Or(it.GetCode(), it.GetId()), day(it.GetUntilMillis()-1))}
 			if it.GetSharedFiles() > 0 {
 				hints = append(hints, r.Text("disposals.shared", it.GetSharedFiles()))
 			}
-			hints = append(hints, r.endedHint(rec)...)
+			hints = append(hints, r.dueHints(it.GetRecord())...)
 			f.Label(it.GetTitle(), strings.Join(hints, " · "))
 		}
 		items = items[n:]
@@ -35,15 +41,26 @@ func (r *Request) itemVerdicts(f *Form, items []*nodepb.DueRecordItem, choices [
 	return verdicts
 }
 
-// endedHint tells an item's earlier copies from the one in force.
-func (r *Request) endedHint(rec *nodepb.DueRecord) []string {
-	switch rec.GetState() {
-	case "cancelled":
-		return []string{r.Text("disposals.cancelled")}
-	case "superseded":
-		return []string{r.Text("disposals.superseded")}
+// choicesFor leaves the destruction out for what a hold keeps.
+func choicesFor(rec *nodepb.DueRecord, choices []Choice) []Choice {
+	return slices.DeleteFunc(slices.Clone(choices), func(c Choice) bool { return rec.GetHeld() && c.Value == "destroy" })
+}
+
+// dueHints tell an item's earlier copies from the one in force, and name a hold.
+func (r *Request) dueHints(rec *nodepb.DueRecord) (hints []string) {
+	switch {
+	case rec.GetLeftOut():
+		hints = append(hints, r.Text("disposals.left_out"))
+	case rec.GetState() == "cancelled":
+		hints = append(hints, r.Text("disposals.cancelled"))
+	case rec.GetState() == "superseded":
+		hints = append(hints, r.Text("disposals.superseded"))
 	}
-	return nil
+
+	if rec.GetHeld() {
+		hints = append(hints, r.Text("disposal.held"))
+	}
+	return hints
 }
 
 // keptContainers lists the files that keep items beyond their terms.

@@ -62,21 +62,22 @@ func (r *Request) endingTerms() error {
 	before, _ := strconv.ParseUint(r.value("after"), 10, 64) // anything else is the first page
 	afterItem, _ := strconv.ParseUint(r.value("item"), 10, 32)
 	due, err := r.Disposals.Due(r.Ctx, &nodepb.DueRecordsRequest{Days: days, BeforeSeq: before, Limit: recordsPerAppraisal, WithItems: true,
-		AfterItem: uint32(afterItem)})
+		AfterItem: uint32(afterItem), EachItemOnce: true})
 	s := r.table("disposals.ending", "disposals.nothing_due", "column.title", "column.registrant", "disposals.last_day", "column.state")
-	row := func(what Cell, unit string, untilMillis int64) {
+	row := func(what Cell, of *nodepb.DueRecord, untilMillis int64) {
 		state := Cell{Text: r.Text("disposals.ends_soon"), Mood: look}
 		if untilMillis <= now().UnixMilli() {
 			state = Cell{Text: r.Text("disposals.has_ended"), Mood: bad}
 		}
-		s.row(what, text(r.Name(unit)), text(day(untilMillis-1)), state)
+		state.Note = strings.Join(r.dueHints(of), " · ")
+		s.row(what, text(r.Name(of.GetRegistrant())), text(day(untilMillis-1)), state)
 	}
 	for _, rec := range due.GetRecords() {
-		row(r.record(rec.GetNumber(), rec.GetTitle()), rec.GetRegistrant(), rec.GetUntilMillis())
+		row(r.record(rec.GetNumber(), rec.GetTitle()), rec, rec.GetUntilMillis())
 	}
 	for _, x := range due.GetItems() {
 		what := r.record(x.GetRecord().GetNumber(), cmp.Or(x.GetTitle(), x.GetCode(), x.GetId()))
-		row(what, x.GetRecord().GetRegistrant(), x.GetUntilMillis())
+		row(what, x.GetRecord(), x.GetUntilMillis())
 	}
 	if next := due.GetNextBeforeSeq(); next != 0 {
 		s.Empty, s.Actions = "", []Link{{Text: r.Text("disposals.earlier"), Href: fmt.Sprintf("disposals?after=%d&item=%d", next, due.GetNextAfterItem())}}
@@ -115,17 +116,12 @@ func appraise(r *Request, withoutTerm bool) error {
 	}
 	var verdicts []appraisal.Verdict
 	for _, rec := range due.GetRecords() {
-		verdict := f.Select(rec.GetNumber(), "", optional, choices)
+		verdict := f.Select(rec.GetNumber(), "", optional, choicesFor(rec, choices))
 		hint := rec.GetNumber()
 		if !withoutTerm {
 			hint = r.Text("disposals.ended", hint, day(rec.GetUntilMillis()-1))
 		}
-		if rec.GetLeftOut() {
-			hint += " · " + r.Text("disposals.left_out")
-		} else {
-			hint = strings.Join(append([]string{hint}, r.endedHint(rec)...), " · ")
-		}
-		f.Label(cmp.Or(rec.GetTitle(), rec.GetNumber()), hint)
+		f.Label(cmp.Or(rec.GetTitle(), rec.GetNumber()), strings.Join(append([]string{hint}, r.dueHints(rec)...), " · "))
 		verdicts = appendVerdict(verdicts, rec.GetNumber(), verdict)
 	}
 	verdicts = append(verdicts, r.itemVerdicts(f, due.GetItems(), choices)...)
