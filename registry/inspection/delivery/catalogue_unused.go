@@ -51,3 +51,22 @@ func (s *catalogueSheet) looksArchival() bool {
 	h := s.Headings[0]
 	return len(s.Entries) > 0 && (s.special != table.NotSpecial || isArchival(h) || h.Columns[max(h.Index(table.Title), 0)].Heading == table.Title)
 }
+
+// isXMLCatalogue reports the name of a catalogue that a records program has exported, such as 卷内目录.xml. Much other software has a catalog.xml.
+func isXMLCatalogue(file string) bool {
+	return strings.EqualFold(path.Ext(file), ".xml") && namingOf(file) == ownName && chinese.MatchString(path.Base(file))
+}
+
+// nameXMLCatalogues warns of each such file that no catalogue accounts for. The labels and terms in it would not count.
+func (r *reading) nameXMLCatalogues() {
+	if !r.opt.UnusedCatalogues || r.opt.Basic || len(r.files) < 2 {
+		return
+	}
+
+	for _, f := range r.files {
+		if isXMLCatalogue(f.Path) && !isSystemFile(f.Path) && !r.knownXML[f.Path] {
+			r.look("1-12", 0, 0)
+			r.warn("catalogue_xml_unread", f.Path)
+		}
+	}
+}

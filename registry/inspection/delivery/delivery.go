@@ -161,6 +161,7 @@ func (r *reading) run() (*Delivery, error) {
 	if err := r.read(form); err != nil {
 		return nil, err
 	}
+	r.nameXMLCatalogues()
 	r.nameUnusedColumns(form)
 	r.describeColumns(form)
 	if err := r.verify(); err != nil {
