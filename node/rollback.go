@@ -66,3 +66,11 @@ func (n *Node) publishChange(c rpc.Call) {
 func (n *Node) restrict(method string, roles []identity.Role) error {
 	return n.rollback.Restrict(n.cfg.Centre, method, roles)
 }
+
+// restrictUnit also covers a unit with a credential, which [Node.admit] never sees. The rollback may have lost its revocation.
+func (n *Node) restrictUnit(method string) error {
+	if err := n.restrict(method, []identity.Role{identity.Registrant}); err != nil {
+		return err
+	}
+	return n.services.Decisions.RestrictUnit(method)
+}

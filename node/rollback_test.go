@@ -82,6 +82,24 @@ func TestAfterARollbackOfficersOnlyReadSuspendAndRelease(t *testing.T) {
 	}
 }
 
+func TestAfterARollbackAUnitWithACredentialOnlyReadsAndRevokes(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	c.rollBack(t)
+	unit := rpc.CallerOf(c.Caller(t, "unit", identity.Registrant))
+
+	for want, methods := range map[error][]string{
+		nil:               {"Submissions/Show", "Browsers/Revoke"},
+		rpc.ErrRolledBack: {"Submissions/Submit", "Submissions/Supply", "Series/Submit", "Browsers/Invite", "Registrants/Agree", "Custody/Sign"},
+	} {
+		for _, m := range methods {
+			if _, err := c.oversee(rpc.Call{Method: access.Full(m), Caller: unit}, nil); !errors.Is(err, want) {
+				t.Errorf("%s: %v; want %v", m, err, want)
+			}
+		}
+	}
+}
+
 func TestWhatWasRegisteredBeforeARollbackCannotBeRefused(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)

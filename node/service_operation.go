@@ -137,7 +137,7 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 		refused = n.services.Decisions.Restrict(c.Method)
 	}
 	if refused == nil && c.Caller.Subject.Has(identity.Registrant) {
-		refused = n.services.Decisions.RestrictUnit(c.Method)
+		refused = n.restrictUnit(c.Method)
 	}
 	if refused == nil {
 		refused = n.dualControl.Restrict(c)

@@ -107,8 +107,12 @@ func rollBack(t *testing.T, n *network.Network, c *network.Centre) {
 	if err := signIn(); err == nil {
 		t.Error("the suspended officer signs in")
 	}
-	submit(lost)
-	awaitState(t, c, lost.ID, "inspected")
+	network.Until(t, time.Minute, "the unit's credential is refused", func(ctx context.Context) error {
+		if _, err := c.Registrant.Submit(ctx, lost.Parcel); rpc.Reason(err) != "ROLLED_BACK" {
+			return fmt.Errorf("the submission: %v", err)
+		}
+		return nil
+	})
 	_, err := c.Registrar.Submissions.Decide(ctx, &nodepb.DecideRequest{Id: lost.ID, Verdict: "accept"})
 	if rpc.Reason(err) != "ROLLED_BACK" {
 		t.Errorf("a decision before the release: %v; want ROLLED_BACK", err)
@@ -118,11 +122,9 @@ func rollBack(t *testing.T, n *network.Network, c *network.Centre) {
 	if err := n.Alone(ctx, "", nil, release...); err == nil || !strings.Contains(err.Error(), "review approve") {
 		t.Errorf("release by one officer: %v; want it to wait for the second", err)
 	}
-	if s, err := c.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: lost.ID}); err != nil || s.GetState() != "inspected" {
-		t.Errorf("before the release the submission is %s, %v; want the policy not to decide", s.GetState(), err)
-	}
 
 	must(t, n.CLI(ctx, nil, release...))
+	submit(lost)
 	awaitState(t, c, lost.ID, "registered")
 	must(t, n.CLI(ctx, nil, "account", "unlock", "custodian", "--config", c.File))
 	if texts := alarmsOf(t, c, "rollback", "logbook"); len(texts) > 0 {

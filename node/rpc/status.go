@@ -31,8 +31,8 @@ var (
 	ErrNoLeader = errors.New("no leader known, the quorum is away")
 	// ErrOutcomeUnknown is returned when the reply to a proposal was lost: it may or may not be committed. Repeating is safe.
 	ErrOutcomeUnknown = errors.New("outcome unknown, safe to repeat")
-	// ErrRolledBack is returned to an officer for a change at a node whose data directory was rolled back, until it is released.
-	ErrRolledBack = errors.New("the node's data directory was rolled back, so officers can only read, suspend and release: see `dengbei node rollback`")
+	// ErrRolledBack is returned to an officer or a unit for a change at a node whose data directory was rolled back, until it is released.
+	ErrRolledBack = errors.New("the node's data directory was rolled back, so it takes no submissions, and officers can only read, suspend and release: see `dengbei node rollback`")
 	// ErrRecovering is returned while this centre's repositories are not back yet.
 	ErrRecovering = errors.New("this centre is not recovered yet")
 	// ErrAway is returned when another centre that is needed does not answer; the text says which and what to do.

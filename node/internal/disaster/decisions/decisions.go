@@ -44,7 +44,7 @@ func (s *Server) Restrict(method string) error {
 		return nil
 	}
 
-	// A unit with a credential may submit again before the release, but a lost block or revocation must give it nothing.
+	// A lost block or revocation must give nothing out before the release either.
 	if err := s.Rollback.Restrict(s.Member.GetCode(), method, []identity.Role{identity.Registrant}); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"dengbei/node/rpc"
 )
 
-// Restrict refuses an officer's call that has to wait for the release. It asks no other centre.
+// Restrict refuses the call of an officer or a unit that has to wait for the release. It asks no other centre.
 func (s *Store) Restrict(centre, method string, roles []identity.Role) error {
 	goesOn := declaration.Has(method, nodepb.MethodRule_AFTER_ROLLBACK) || declaration.Has(method, nodepb.MethodRule_RESTRICTS)
 	if !s.Restricted() || access.Reads(method) || goesOn || !access.Allowed(method, roles) {
