@@ -246,7 +246,8 @@ func (c *counter) restartLedger() (*ledger.Ledger, *ledger.Outbox) {
 	fixture.AwaitLead(c.t, raft)
 
 	c.FSM.Restrict(nil)
-	outbox := ledger.NewOutbox(datadir.Outbox.Path(c.Config), c.Config.Centre, l, nil, c.Log)
+	seal := func(h keyring.Hidden) ([]byte, error) { return c.Keys.SealHidden(l.State(), h) }
+	outbox := ledger.NewOutbox(datadir.Outbox.Path(c.Config), c.Config.Centre, l, seal, c.Log)
 	must(c.t, outbox.LoadRestrictions())
 	return l, outbox
 }
@@ -290,6 +291,40 @@ func TestTheCounterNeedsNoQuorum(t *testing.T) {
 	if err != nil || len(late.GetRestores()) != 3 || late.GetRequestedAtMillis() != served.GetRequestedAtMillis() || late.GetUntilMillis() != served.GetUntilMillis() {
 		t.Errorf("the registered request = %v, %v; want three restores, and the times of %v", late, err, served)
 	}
+}
+
+func TestADamagedWithdrawalStaysInForce(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newCounter(t)
+	decide := func(u *nodepb.Use, approve bool) {
+		must(t, errorOf(c.uses.Decide(c.colleague, &nodepb.DecideUseRequest{Id: u.GetId(), Approve: approve, Reason: "复核"})))
+	}
+	registered := c.serve("A", 3)
+	decide(registered, true)
+	must(t, c.Raft.Close())
+	waiting := c.serve("B", 3)
+	decide(waiting, true)
+
+	both := []*nodepb.Use{registered, waiting}
+	for _, u := range both {
+		decide(u, false)
+		files, err := filepath.Glob(datadir.Outbox.Path(c.Config, "*-"+u.GetId()+".use"))
+		must(t, err, os.WriteFile(files[len(files)-1], []byte("damaged"), 0o600))
+	}
+	wantRefused := func(when string) {
+		for _, u := range both {
+			v, err := c.uses.Show(c.officer, &nodepb.ShowUseRequest{Id: u.GetId()})
+			if must(t, err); v.GetState() != "refused" || errorOf(c.getItems(c.officer, u.GetId())) == nil {
+				t.Errorf("%s, the request of %s is %s; want it refused, and no files", when, v.GetRequest().GetRecipient(), v.GetState())
+			}
+		}
+	}
+	wantRefused("without a quorum")
+
+	c.regainQuorum()
+	must(t, os.RemoveAll(datadir.Outbox.Path(c.Config)))
+	wantRefused("in the registry")
 }
 
 func TestTheOutboxAfterALongOutage(t *testing.T) {

@@ -353,7 +353,7 @@ func localStores() []Declaration {
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "submissions",
 	}, {
 		Store: Outbox, Name: "events, requests and restrictions that wait for the registry", Kind: Local,
-		Damage:   Damage{Effect: "the file is put aside, with an alarm; a restriction stays in force", Unreported: Deletion},
+		Damage:   Damage{Effect: "the file is put aside, with an alarm; a restriction or a withdrawal stays in force", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: Stays, Gone: "events",
 	}, {
 		Store: Reviews, Name: "requests for a second officer's approval", Kind: Local,

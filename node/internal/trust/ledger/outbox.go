@@ -240,11 +240,21 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 		if err != nil {
 			return 0, fmt.Errorf("event: %w", err)
 		}
+		isDamagedRefusal, err := j.replaceDamagedRefusal(ctx, entry.Name(), b)
+		if err != nil {
+			return 0, err
+		}
 		command, err := commandIn(entry.Name(), b)
+		if isDamagedRefusal && err == nil {
+			err = registry.ErrMalformed
+		}
 		if err != nil { // it must not hold up the others
 			j.log.Error(message.New("logged.event_damaged").Text, "event", entry.Name(), "err", err)
 			if err := os.Rename(path, filepath.Join(j.dir, damagedPrefix+entry.Name())); err != nil {
 				return 0, fmt.Errorf("event: %w", err)
+			}
+			if isDamagedRefusal { // its replacement is not among the entries
+				return 1, nil
 			}
 			continue
 		}

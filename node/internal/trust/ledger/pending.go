@@ -145,22 +145,32 @@ func (j *Outbox) HasWithdrawals() bool {
 
 	return slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
 		prefix, _, _ := strings.Cut(entry.Name(), "-")
-		order, err := strconv.ParseInt(prefix, 10, 64)
-		isRefusal := strings.HasSuffix(entry.Name(), useSuffix) && order > int64(UseApproved)
+		_, err := strconv.ParseInt(prefix, 10, 64)
+		isRefusal := refusedUse(entry.Name()) != nil
 		isOpening := strings.Contains(entry.Name(), "."+string(life.OpeningDecided)+"-")
 		return err == nil && (isRefusal || isOpening)
 	})
 }
 
 // PendingUses returns the requests that were kept, by ID, and the restores that wait under any request, each as it was kept last.
-// The job reports damaged files.
+// The job reports damaged files. A damaged refusal still refuses.
 func (j *Outbox) PendingUses() (uses []*registrypb.Use, restores []*registrypb.Restore, _ error) {
 	last := map[string]*registrypb.Use{}
-	err := j.eachFile(useSuffix, func(_ string, content []byte) {
-		if u := (&registrypb.Use{}); proto.Unmarshal(content, u) == nil && len(u.GetRequest()) > 0 {
+	var damaged [][]byte
+	err := j.eachFile(useSuffix, func(name string, content []byte) {
+		if id := refusedUse(name); id != nil && !j.isSoundRefusal(id, content) {
+			damaged = append(damaged, id)
+		} else if u := (&registrypb.Use{}); proto.Unmarshal(content, u) == nil && len(u.GetRequest()) > 0 {
 			last[string(u.GetId())] = u
 		}
 	})
+
+	for _, id := range damaged {
+		u, errRefusal := j.refuseAgain(id, last[string(id)])
+		if err = errors.Join(err, errRefusal); u != nil {
+			last[string(id)] = u
+		}
+	}
 	uses = slices.SortedFunc(maps.Values(last), func(a, b *registrypb.Use) int { return bytes.Compare(a.GetId(), b.GetId()) })
 
 	places := map[string]int{}
@@ -198,9 +208,7 @@ func (j *Outbox) registerUse(ctx context.Context, f outboxFile) error {
 		return err
 	}
 	if err == nil && !bytes.Equal(known.GetRequest(), request.GetRequest()) {
-		const timeBytes = 6
-		sum := sha256.Sum256(request.GetRequest())
-		request.Id = slices.Concat(request.GetId()[:timeBytes], sum[timeBytes:registry.UseIDBytes])
+		request.Id = otherID(request)
 	}
 
 	until := j.ledger.Date().Add(lateUseValid).UnixMilli()
@@ -229,6 +237,13 @@ func (j *Outbox) registerUse(ctx context.Context, f outboxFile) error {
 		return err
 	}
 	return removeRegistered(f)
+}
+
+// otherID is the ID of a kept request if the registry has another under its own.
+func otherID(u *registrypb.Use) []byte {
+	const timeBytes = 6
+	sum := sha256.Sum256(u.GetRequest())
+	return slices.Concat(u.GetId()[:timeBytes], sum[timeBytes:registry.UseIDBytes])
 }
 
 // removeRegistered allows for a purge, which empties the outbox beside the job.
