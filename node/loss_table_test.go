@@ -108,8 +108,10 @@ func (d *damagedNetwork) countsCopies(t *testing.T) {
 
 	safety, err := d.services.Offsite.Safety(t.Context())
 	fixture.Must(t, err)
-	if r := safety.GetRepositories()[0]; int(r.GetCopies()) != len(d.holders) || r.GetStandings()[0].GetObstacle() != "" {
-		t.Errorf("the safety page has %v; want the own copy and %d others", r, len(d.holders))
+	r, hit := safety.GetRepositories()[0], d.current(t, d.hit)
+	missed := d.lost && storage.NotDestroyed(hit) == nil && hit.GetGivenUpAtMillis() == 0
+	if ownCounts := r.GetStandings()[0].GetObstacle() == ""; int(r.GetCopies()) != len(d.holders) || ownCounts == missed {
+		t.Errorf("the safety page has %v; want %d other copies, and the own one only while no record is missed", r, len(d.holders))
 	}
 }
 

@@ -67,6 +67,15 @@ func (s *Service) ownFault(repository string) (string, error) {
 	if damaged, err := s.repos.Damaged(repository); err != nil || damaged || s.storage.Incomplete(repository) {
 		return "damaged", err
 	}
+
+	// The registration of a loss ends the known damage, and brings no file back.
+	lost, err := s.ledger.State().LostRecords(s.cfg.Centre)
+	isMissed := func(rec *registrypb.Record) bool {
+		return rec.GetRepository() == repository && rec.GetGivenUpAtMillis() == 0
+	}
+	if err != nil || slices.ContainsFunc(lost, isMissed) {
+		return "damaged", err
+	}
 	return "", nil
 }
 
