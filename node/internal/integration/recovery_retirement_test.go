@@ -114,6 +114,20 @@ func TestRetiredKeysOpenNothingNew(t *testing.T) {
 	}
 }
 
+func TestARegistrationDoesNotOvertakeARetirement(t *testing.T) {
+	t.Parallel()
+	c := newShareCentre(t, "jia", "yi", "bing")
+	reportLevel(t, c.Centre)
+	c.split("jia", "yi", "bing")
+	_, old := c.collectBundle("jia", "yi")
+
+	c.retire("jia", "yi", "bing")
+	_, fresh := c.collectBundle("jia", "yi")
+	rec := c.RegisteredRecords(t, "before the job has run")[0]
+	c.wantOpens("old shares", old, rec, false)
+	c.wantOpens("new shares", fresh, rec, true)
+}
+
 func TestRetirementWaitsForASplitByCommand(t *testing.T) {
 	t.Parallel()
 	c := shareCentre{newTestCentre(t).Centre, t}

@@ -184,7 +184,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
 		Exclusions: s.Exclusions, Amendments: s.Amendments, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
-		Continuity: s.Continuity, Lists: s.Lists,
+		Continuity: s.Continuity, Lists: s.Lists, UseNewKeys: func(ctx context.Context) error { return s.Recovery.UseNewKeys(ctx) },
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }

@@ -92,6 +92,8 @@ type Pipeline struct {
 
 	confirming sync.Mutex // held while a report gets an officer's word
 
+	useNewKeys func(context.Context) error
+
 	registering sync.Mutex // held while submissions are backed up and registered, and while the centre's repositories are changed otherwise
 
 	mu        sync.Mutex                      // guards the rest, held for an instant
@@ -147,6 +149,8 @@ type PipelineConfig struct {
 	Waits        func() error // says why nothing may be inspected for now; nil: never
 	OCR          OCR          // used if the configuration names Tesseract
 	Audit        func(logbook.Entry) error
+
+	UseNewKeys func(context.Context) error // is called before a batch is encrypted; may be nil
 }
 
 // NewPipeline returns a pipeline that does nothing until its jobs run.
@@ -157,7 +161,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
 		exclusions: c.Exclusions, amendments: c.Amendments, continuity: c.Continuity, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
-		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{}, lists: c.Lists,
+		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{}, lists: c.Lists, useNewKeys: c.UseNewKeys,
 	}
 	if c.Node.Viewer.Tesseract != "" {
 		d.OCR = c.OCR

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"context"
 	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
@@ -9,16 +10,13 @@ import (
 	"dengbei/registry/intake"
 )
 
-// withoutExposed leaves out the submissions that would be stored under keys which a thief has, and notes why they wait. A lost record
-// goes on, since those keys have opened it before.
-func (d *Pipeline) withoutExposed(due []intake.Summary) []intake.Summary {
+// withoutExposed leaves out the submissions that would be stored under keys which a thief has, or which officers have retired, and
+// notes why they wait. A lost record goes on, since those keys have opened it before.
+func (d *Pipeline) withoutExposed(ctx context.Context, due []intake.Summary) []intake.Summary {
 	if len(due) == 0 {
 		return due
 	}
-	stolenSince, why := d.ledger.StolenKeysSince(d.cfg.Centre)
-	if stolenSince != 0 {
-		why = message.New("submission.awaits_keys").Wrap(rpc.ErrState)
-	}
+	why := d.awaitsKeys(ctx)
 	if why == nil {
 		return due
 	}
@@ -30,4 +28,18 @@ func (d *Pipeline) withoutExposed(due []intake.Summary) []intake.Summary {
 		d.noteError(s.ID, why)
 		return true
 	})
+}
+
+func (d *Pipeline) awaitsKeys(ctx context.Context) error {
+	if d.useNewKeys != nil {
+		if err := d.useNewKeys(ctx); err != nil {
+			return err
+		}
+	}
+
+	stolenSince, err := d.ledger.StolenKeysSince(d.cfg.Centre)
+	if stolenSince != 0 {
+		return message.New("submission.awaits_keys").Wrap(rpc.ErrState)
+	}
+	return err
 }

@@ -223,7 +223,8 @@ func (s *Service) sharesJob() job.Job {
 	return job.Job{
 		Name: "shares", Every: time.Minute, Version: func() uint64 {
 			all := s.handedOut()
-			return uint64(len(all.CA.custody().Holders))<<32 | uint64(len(all.Centre.custody().Holders))
+			collected := uint64(len(all.CA.custody().Holders))<<16 | uint64(len(all.Centre.custody().Holders))
+			return (all.CA.Bundle+all.Centre.Bundle)<<32 | collected // a new split may be collected between two polls
 		},
 		Retry: job.Backoff{First: time.Second, Max: time.Minute}, Failure: job.Warn("the new shares are not in force yet"),
 		Run: job.Plain(func(ctx context.Context) error {

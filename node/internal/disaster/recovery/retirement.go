@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"dengbei/node/logbook"
@@ -11,6 +12,8 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
+
+var errRetireAgain = message.New("share.retire_again").Wrap(rpc.ErrState)
 
 // retirement is a new sealing key that waits until it could be recovered. Both fields are age recipients.
 type retirement struct {
@@ -77,6 +80,23 @@ func (s *Service) awaitsSplit(r retirement) bool {
 	return !slices.Contains(escrowed, r.Next)
 }
 
+// UseNewKeys comes before records are encrypted. It puts new keys in force that only wait for the job, which may be backing off.
+func (s *Service) UseNewKeys(ctx context.Context) error {
+	r := s.handedOut().Retirement
+	if r.Next == "" || s.awaitsSplit(r) {
+		return nil
+	}
+	shares, err := s.Shares()
+	if err != nil || !Held(shares.GetCentre()) {
+		return err
+	}
+
+	if err := s.finishRetirement(ctx); !errors.Is(err, errRetireAgain) { // that lasts until officers act, and has an alarm
+		return err
+	}
+	return nil
+}
+
 // finishRetirement registers the new key once enough holders have its shares. Before that, a loss of the centre would take all new data with it.
 func (s *Service) finishRetirement(ctx context.Context) error {
 	s.splitting.Lock()
@@ -102,7 +122,7 @@ func (s *Service) finishRetirement(ctx context.Context) error {
 
 func (s *Service) registerRetirement(ctx context.Context, m *registrypb.Member, r retirement) (err error) {
 	if m.GetSealingRecipient() != r.Retired || len(s.keys.SealingSecretsOf([]string{r.Next})) == 0 { // the data directory was put back
-		return message.New("share.retire_again").Wrap(rpc.ErrState)
+		return errRetireAgain
 	}
 	c := &registrypb.RetireKeys{Code: m.GetCode(), Serial: m.GetSerial(), RetiredRecipient: r.Retired, SealingRecipient: r.Next}
 	if _, c.Signature, err = s.keys.SignStatement(func(origin string) []byte { return registry.RetirementStatement(origin, c) }); err != nil {
