@@ -101,3 +101,14 @@ func TestAScanWithABlankBeginningIsDamaged(t *testing.T) {
 	h := imported(t, 2, func(h *holdings) { h.addPage(2, "002.JPG", strings.Repeat("\x00", 512)+"\xFF\xD9") })
 	h.want("done 1/0/1/0 inspection:3")
 }
+
+func TestAnOverwrittenScanIsDamaged(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	overwritten := strings.Repeat("\x93\x01\xC7\x00\x5E\xFA\x02", 300)
+	h := imported(t, 3, func(h *holdings) {
+		h.addPage(2, "002.tif", overwritten)
+		h.addPage(3, "002.xyz", overwritten)
+	})
+	h.want("done 2/0/1/0 inspection:3")
+}

@@ -116,6 +116,9 @@ func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt
 			seen.Remarks, seen.AllText, seen.Searched = nil, true, true
 		}
 	}
+	if isOverwrittenScan(name, c.size, r.found, seen.Remarks) {
+		seen.Remarks = []structure.Remark{{Code: structure.Damaged, Params: map[string]string{"problem": "its content is of no known format"}}}
+	}
 	isDamaged := slices.ContainsFunc(seen.Remarks, func(r structure.Remark) bool { return r.Code == structure.Damaged })
 	for _, remark := range seen.Remarks {
 		p := problemOf(remark)
@@ -136,6 +139,14 @@ func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt
 		r.found = append(r.found, unsearched)
 	}
 	return r.format, r.found, seen
+}
+
+// isOverwrittenScan reports a file that is named as a scan, and of which neither the signatures nor a reader can make anything.
+func isOverwrittenScan(name string, sizeBytes int64, found []problem, remarks []structure.Remark) bool {
+	const sectorBytes = 512
+	isUnknown := slices.ContainsFunc(found, func(p problem) bool { return p.code == "format_unknown" || p.code == "format_name_only" })
+	isUnread := len(remarks) == 1 && remarks[0].Code == structure.Unexamined
+	return isUnknown && isUnread && sizeBytes >= sectorBytes && structure.HasScanEnding(name)
 }
 
 func problemOf(r structure.Remark) problem {

@@ -243,11 +243,15 @@ func (x *examiner) byFormat(f File, head []byte) []Remark {
 	return []Remark{{Code: Unexamined}}
 }
 
+// HasScanEnding reports the name of a picture or document such as scanners write. Each of these formats has a signature and a reader.
+func HasScanEnding(name string) bool {
+	return slices.Contains([]string{".jpg", ".jpeg", ".jp2", ".tif", ".tiff", ".png", ".bmp", ".pdf", ".ofd"}, strings.ToLower(path.Ext(name)))
+}
+
 // hasBlankHead reports a scan or document that begins as an unreadable sector is copied. No such format does.
 func hasBlankHead(f File, head []byte) bool {
 	const sectorBytes = 512
-	names := []string{".jpg", ".jpeg", ".jp2", ".tif", ".tiff", ".png", ".bmp", ".pdf", ".ofd"}
-	if len(head) < sectorBytes || !slices.Contains(names, strings.ToLower(path.Ext(f.Name))) {
+	if len(head) < sectorBytes || !HasScanEnding(f.Name) {
 		return false
 	}
 	return (head[0] == 0 || head[0] == 0xFF) && bytes.Count(head[:sectorBytes], head[:1]) == sectorBytes
