@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/registrypb"
@@ -149,6 +150,28 @@ func TestChangedItemsAreTakenOverInOneStep(t *testing.T) {
 	h.row(1, "新题名", "公开")
 	h.plan(h.id)
 	h.takeOver("0/0 description")
+}
+
+func TestNobodyAcceptsADamagedFileOfATakeOver(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedHoldings(t, 2)
+	h.addPage(2, "002.xml", `<?xml version="1.0"?><a><b>`)
+	h.plan(h.id)
+	h.takeOver("0/0 desk")
+
+	waiting := h.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected}})
+	if len(waiting) != 1 {
+		t.Fatalf("%d submissions wait; want the scan", len(waiting))
+	}
+	if err := h.Pipeline.Decide(waiting[0].ID, "accept", h.Officer("zhao"), nil); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "is damaged") {
+		t.Fatalf("the acceptance: %v; want it refused for the damage", err)
+	}
+	must(t, h.Pipeline.Decide(waiting[0].ID, "return", h.Officer("zhao"), []string{"文件损坏"}))
+
+	h.addPage(2, "002.xml", `<?xml version="1.0"?><a><b/></a>`)
+	h.plan(h.id)
+	h.takeOver("0/1")
 }
 
 func TestAnOldRowUndoesNoCorrection(t *testing.T) {

@@ -52,6 +52,9 @@ func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, store fu
 	if err := d.notScanOfEnded(sub); err != nil {
 		return err
 	}
+	if err := d.notDamagedTakeOver(id, sub); err != nil {
+		return err
+	}
 	if err := d.amendments.MayAccept(sub, officer); err != nil {
 		return err
 	}

@@ -5,7 +5,13 @@ import (
 	"path"
 	"slices"
 
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
 
@@ -64,4 +70,30 @@ func damagedIn(text []byte) (damagedFiles, error) {
 
 func (files damagedFiles) concern(it *item.Item) bool {
 	return slices.ContainsFunc(it.Files, func(f item.File) bool { return files[f.Path] })
+}
+
+// notDamagedTakeOver refuses the scans of a take-over if a file is damaged. No officer has chosen that file, and it would replace a sound one.
+func (d *Pipeline) notDamagedTakeOver(id digest.Digest, sub *intake.Submission) error {
+	if !recordinfo.IsScan(sub.Batch) {
+		return nil
+	}
+	report := d.storedReport(id)
+	if report == nil { // it is made anew before the registration, and the decision with it
+		return nil
+	}
+	hasDamage := func(i fournature.ItemResult) bool { return slices.ContainsFunc(i.Findings, fournature.Finding.Damaged) }
+	if !slices.ContainsFunc(report.Items, hasDamage) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), d.timeFor(sub))
+	defer cancel()
+	fromSource := false
+	err := d.survey(ctx, id, sub, 0, func(it *item.Item) {
+		fromSource = fromSource || slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == itemlist.ScanOriginElement })
+	})
+	if fromSource {
+		return message.New("scan.damaged_source").Wrap(rpc.ErrState)
+	}
+	return err
 }
