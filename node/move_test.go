@@ -37,6 +37,9 @@ func TestOnlyOneDirectoryStartsAfterAMove(t *testing.T) {
 		servicetest.CopyPrivate(t, cfg.DataDir, old.DataDir)
 		return nil
 	}
+	lose := func(cfg config.Config) error { return os.Remove(cfg.Path("keys", "sealing.key")) }
+	cut := func(cfg config.Config) error { return os.Truncate(cfg.Path("keys", "sealing.key"), 10) }
+	copyAgain := func(cfg config.Config) error { return errors.Join(os.RemoveAll(cfg.DataDir), copyTo(cfg)) }
 	damage := func(cfg config.Config) error { return os.WriteFile(datadir.Move.Path(cfg), []byte("{"), 0o600) }
 
 	for _, step := range []struct {
@@ -54,6 +57,11 @@ func TestOnlyOneDirectoryStartsAfterAMove(t *testing.T) {
 		{"start the unfinished copy", start, moved, "--finish"},
 		{"finish in the old directory", FinishMove, old, "is the old directory"},
 		{"cancel in the copy", CancelMove, moved, "is a copy"},
+		{"cut a file of the copy", cut, moved, ""},
+		{"finish with a short file", FinishMove, moved, "incomplete"},
+		{"lose that file", lose, moved, ""},
+		{"finish without it", FinishMove, moved, "incomplete"},
+		{"copy again", copyAgain, moved, ""},
 		{"forget --finish in the copy", BeginMove, moved, ""},
 		{"finish", FinishMove, moved, ""},
 		{"use the copy", export, moved, ""},

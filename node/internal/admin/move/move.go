@@ -18,6 +18,8 @@ import (
 // mark tells the old directory from a copy. Host names, addresses and paths would not: a new machine often takes them over.
 type mark struct {
 	Inode uint64 `json:"inode"` // of the enrolment file, which nothing replaces in a marked directory
+
+	Contents map[string]extent `json:"contents,omitempty"` // by name in the data directory; releases up to 0.6 wrote none
 }
 
 func markFile(cfg config.Config) durable.JSONFile[mark] {
@@ -64,12 +66,16 @@ func Begin(cfg config.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	if own.Contents, err = contentsOf(cfg); err != nil {
+		return err
+	}
 	return markFile(cfg).Save(own)
 }
 
-// Finish lets a copy of a marked directory start.
+// Finish lets a complete copy of a marked directory start.
 func Finish(cfg config.Config) error {
-	switch copied, err := isCopy(cfg); {
+	stored, copied, err := readMark(cfg)
+	switch {
 	case errors.Is(err, durable.ErrDamaged):
 		return message.New("move.damaged", "path", datadir.Move.Path(cfg)).Bilingual(ErrRefused)
 	case err != nil:
@@ -77,12 +83,16 @@ func Finish(cfg config.Config) error {
 	case !copied:
 		return message.New("move.original", "path", cfg.DataDir).Bilingual(ErrRefused)
 	}
+
+	if err := checkComplete(cfg, stored.Contents); err != nil {
+		return err
+	}
 	return unmark(cfg)
 }
 
 // Cancel lets the old directory start again. Only the caller can know that no copy has run.
 func Cancel(cfg config.Config) error {
-	switch copied, err := isCopy(cfg); {
+	switch _, copied, err := readMark(cfg); {
 	case err != nil && !errors.Is(err, durable.ErrDamaged):
 		return err
 	case copied:
@@ -91,24 +101,24 @@ func Cancel(cfg config.Config) error {
 	return unmark(cfg)
 }
 
-func isCopy(cfg config.Config) (bool, error) {
+// readMark also reports whether the directory is a copy.
+func readMark(cfg config.Config) (stored mark, copied bool, _ error) {
 	if err := datadir.CheckFormat(cfg); err != nil {
-		return false, err
+		return stored, false, err
 	}
 
 	own, err := markOf(cfg)
 	if err != nil {
-		return false, err
+		return stored, false, err
 	}
 
-	var stored mark
 	switch found, err := markFile(cfg).Load(&stored); {
 	case err != nil:
-		return false, err
+		return stored, false, err
 	case !found:
-		return false, message.New("move.unmarked", "path", cfg.DataDir).Bilingual(ErrRefused)
+		return stored, false, message.New("move.unmarked", "path", cfg.DataDir).Bilingual(ErrRefused)
 	}
-	return stored != own, nil
+	return stored, stored.Inode != own.Inode, nil
 }
 
 func unmark(cfg config.Config) error {
