@@ -30,6 +30,8 @@ func (a *assessment) checkKeys() error {
 	switch {
 	case split == nil:
 		a.problem(blocked, onEscrow, message.New("recoverable.never_split"))
+	case len(exposed) > 0 && a.Recovery.HasFileFaults(): // a damaged key looks like a new one
+		a.problem(blocked, noTopic, message.New("recoverable.key_file"))
 	case len(exposed) > 0:
 		a.problem(blocked, onEscrow, message.New("recoverable.new_keys"))
 	default:

@@ -33,6 +33,9 @@ func (s EscrowServer) Split(ctx context.Context, req *nodepb.SplitRequest) (*nod
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
+	if err := s.CheckSplit(ctx, req); err != nil { // the caller stores the shares before their bundle is made
+		return nil, err
+	}
 	return s.draw(req.GetThreshold(), req.GetOfficers(), s.escrowKeys)
 }
 

@@ -35,8 +35,11 @@ func (s *Service) Preconditions() call.Checks {
 }
 
 // CheckSplit checks a request for [EscrowServer.Split].
-func (s *Service) CheckSplit(_ context.Context, req *nodepb.SplitRequest) error {
-	return s.checkShares(req.GetThreshold(), req.GetOfficers())
+func (s *Service) CheckSplit(ctx context.Context, req *nodepb.SplitRequest) error {
+	if err := s.checkShares(req.GetThreshold(), req.GetOfficers()); err != nil {
+		return err
+	}
+	return s.checkKeyFiles(ctx)
 }
 
 // CheckCASplit checks a request for [CAEscrowServer.Split].

@@ -65,10 +65,8 @@ func (s *Service) escrowKeys(ctx context.Context, x cluster.Split) error {
 			return err
 		}
 	}
-	// Officers destroy their old shares after a split, so a damaged key must not replace the right one.
-	found, err := s.integrity.Escrowed(ctx)
-	if err := errors.Join(append(found.Faults, err)...); err != nil {
-		return fmt.Errorf("nothing is escrowed: %w", err)
+	if err := s.checkKeyFiles(ctx); err != nil {
+		return err
 	}
 	b, err := s.escrowable()
 	if err != nil {
@@ -87,6 +85,19 @@ func (s *Service) escrowKeys(ctx context.Context, x cluster.Split) error {
 	}
 	return nil
 }
+
+// checkKeyFiles refuses a split while a key or password is wrong. Officers destroy their old shares after a split, so a damaged key must
+// not replace the right one.
+func (s *Service) checkKeyFiles(ctx context.Context) error {
+	found, err := s.integrity.Escrowed(ctx)
+	if err := errors.Join(append(found.Faults, err)...); err != nil {
+		return fmt.Errorf("nothing is escrowed: %w", err)
+	}
+	return nil
+}
+
+// HasFileFaults reports whether the last check of the key files has raised their alarm.
+func (s *Service) HasFileFaults() bool { return len(s.integrity.Faults()) > 0 }
 
 // escrowable returns the keys that belong into escrow, as they are now.
 func (s *Service) escrowable() (escrow.Bundle, error) {
