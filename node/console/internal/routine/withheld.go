@@ -1,6 +1,7 @@
 package routine
 
 import (
+	"slices"
 	"strings"
 
 	"dengbei/node/nodepb"
@@ -31,7 +32,15 @@ func withheld(r *Request) error {
 		s.Mood, s.Text = bad, []string{r.Text("withheld.seen_later", r.Centre(witness))}
 	}
 	if since := reply.GetAbsentSinceMillis(); since != 0 {
-		s.Text = []string{r.Text("withheld.absent", moment(since))}
+		s.Text = append(s.Text, r.Text("withheld.absent", moment(since)))
+	}
+
+	alarms, err := r.Operation.Alarms(r.Ctx, &nodepb.AlarmsRequest{})
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(alarms.GetAlarms(), func(a *nodepb.Alarm) bool { return a.GetKind() == "diverged" }) {
+		s.Mood, s.Text = bad, slices.Insert(s.Text, 0, r.Text("withheld.contradicted"))
 	}
 
 	f := r.form()
@@ -40,7 +49,7 @@ func withheld(r *Request) error {
 		f.Submit = r.Text("withheld.go_on")
 		f.Confirm("nothing_lost")
 	} else {
-		s.Text = []string{r.Text("withheld.why"), r.Text("withheld.wait"), r.Text("withheld.ask")}
+		s.Text = append(s.Text, r.Text("withheld.why"), r.Text("withheld.wait"), r.Text("withheld.ask"))
 		f.Submit = r.Text("withheld.rule_out")
 		f.Confirm("not_put_back")
 	}
