@@ -315,7 +315,9 @@ func (d *doors) bulk(t *testing.T) {
 	w := gzip.NewWriter(&bomb)
 	_, err := io.CopyN(w, &zeros{}, 32<<20)
 	must(t, err, w.Close())
-	huge := &nodepb.SignInRequest{Password: strings.Repeat("0", 8*rpc.MaxMessageBytes)}
+
+	// Compressed, it has to stay below what a stranger may send, or the node closes the connection before it answers.
+	huge := &nodepb.SignInRequest{Password: strings.Repeat("0", 2*rpc.MaxMessageBytes)}
 	for _, p := range []*person{d.person(t, nil, ""), d.people[identity.Registrant]} {
 		for line, media := range bodies {
 			endless := &zeros{}
