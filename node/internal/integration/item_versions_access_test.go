@@ -7,6 +7,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 )
@@ -42,6 +43,51 @@ func TestABlockReachesTheOtherVersionsOfItsItems(t *testing.T) {
 
 	must(t, f.purgingOf(second).approve(false, ordinal))
 	wantEqual(t, "the purge of the later version", f.purgingOf(onlyA).show().GetState(), "blocked")
+}
+
+func TestABlockReachesAmendmentsThatHaveNoLinksYet(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolderAt(t, registry.MinLevel)
+	first := f.idOf("A")
+	f.amend()
+	second := f.idOf("A")
+	f.amend()
+	third := f.idOf("A")
+
+	must(t, f.purgingOf(first).block(1))
+	wantEqual(t, "the amendment is blocked", f.isBlocked(second), true)
+	wantEqual(t, "the amendment's amendment is blocked", f.isBlocked(third), true)
+}
+
+func TestABlockReachesAPageThatHasMovedToAnotherItem(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.correct("A", "密级=内部")
+	first := f.idOf("A")
+	f.row("B").page = "a"
+	f.amend("B")
+	moved := servicetest.ItemID(f.newest, 1)
+
+	must(t, f.purgingOf(first).block(1))
+	wantEqual(t, "the record with the page is blocked", f.isBlocked(moved), true)
+}
+
+func TestAPurgeSparesANeighboursScanInEveryVersion(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	scan := f.purgingOf(f.addScan("B", "sharp", true))
+	first := f.purgingOf(f.idOf("C"))
+	f.amend()
+	second := f.purgingOf(f.idOf("C"))
+
+	must(t, second.block(3), second.approve(false, 3))
+	wantEqual(t, "the scan's purge after one approval", scan.show().GetState(), "blocked")
+	must(t, first.approve(false, 3))
+	first.wantLeft("[2] 1")
+	wantEqual(t, "the scan waits for its item", scan.show().GetSpared(), true)
 }
 
 func TestAPurgeTakesItsCorrectionsFromTheIndex(t *testing.T) {

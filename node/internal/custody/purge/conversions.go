@@ -89,7 +89,11 @@ func (s *Service) blockRelatives(ctx context.Context, rec *registrypb.Record) er
 
 	found := map[uint64]*registrypb.Record{}
 	for _, v := range classified {
-		for _, r := range mayRepeat(lineage, v) {
+		repeating, err := mayRepeat(state, lineage, v)
+		if err != nil {
+			return err
+		}
+		for _, r := range repeating {
 			isSince := r.GetSeq() > rec.GetSeq() && r.GetRegisteredAtMillis() > rec.GetBlockedAtMillis()
 			if storage.NotDestroyed(r) == nil && !isSince && state.Keeps(s.c.Node.Centre, r) && !s.wasUnblocked(r, p) {
 				found[r.GetSeq()] = r
@@ -102,23 +106,6 @@ func (s *Service) blockRelatives(ctx context.Context, rec *registrypb.Record) er
 		versions = append(versions, found[seq])
 	}
 	return errors.Join(lineage.Err(), s.blockConversions(ctx, rec, versions...))
-}
-
-// mayRepeat returns the records that may have the pages of a version: its other versions, or for a scan the later scans of its item,
-// since a change of one page copies the others.
-func mayRepeat(lineage *registry.Lineage, v registry.Version) (all []*registrypb.Record) {
-	for _, other := range lineage.All(v) {
-		all = append(all, other.Record)
-	}
-
-	for _, scanned := range lineage.Scanned(v) {
-		for _, scans := range lineage.Scans(scanned.Record) {
-			if scans.Record.GetSeq() > v.Record.GetSeq() && slices.Contains(scans.Items, scanned.Ordinal) {
-				all = append(all, scans.Record)
-			}
-		}
-	}
-	return all
 }
 
 // wasUnblocked reports whether officers have ended the block that a record got with an original's.

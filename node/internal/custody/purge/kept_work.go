@@ -127,15 +127,22 @@ func (s *Service) spared(scans *registrypb.Record) (x spared, _ error) {
 	}
 
 	lineage, withItems := state.Lineage(), false
-	for _, rec := range append(lineage.Related(scanned), scanned) {
+	versions := append(lineage.Related(scanned), scanned)
+	for _, rec := range versions {
 		at := slices.IndexFunc(lineage.Scans(rec), func(some registry.Scans) bool { return some.Record.GetSeq() == scans.GetSeq() })
 		if at < 0 || !registry.Blocked(rec) {
 			continue
 		}
 		p, errPurge := state.Purge(rec.GetSeq())
 		entries, errEntries := state.KeptWork(rec.GetSeq())
-		if err := errors.Join(errPurge, errEntries); err != nil || hasClassified(lineage.Scans(rec)[at], p) {
+		if err := errors.Join(errPurge, errEntries); err != nil {
 			return spared{}, err
+		}
+		if s.followsNamedItems(p, versions) {
+			continue
+		}
+		if hasClassified(lineage.Scans(rec)[at], p) {
+			return spared{}, nil
 		}
 
 		withItems = withItems || bytes.Equal(own.GetBlock().GetId(), derivedBlockID(p, scans.GetSeq()))
@@ -150,6 +157,18 @@ func (s *Service) spared(scans *registrypb.Record) (x spared, _ error) {
 		return spared{}, lineage.Err()
 	}
 	return x, lineage.Err()
+}
+
+// followsNamedItems reports a block that a record has only for the classified items of one of some others, and on which nobody has
+// decided. It names no item, and yet does not say that all are classified.
+func (s *Service) followsNamedItems(p *registrypb.Purge, others []*registrypb.Record) bool {
+	if p.GetApproval() != nil || len(p.GetClassified()) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(others, func(other *registrypb.Record) bool {
+		original, _ := s.c.Ledger.State().Purge(other.GetSeq()) // most were never blocked
+		return registry.KeepsWork(original) && bytes.Equal(p.GetBlock().GetId(), derivedBlockID(original, p.GetBlock().GetSeq()))
+	})
 }
 
 func isClassified(p *registrypb.Purge, ordinal uint32) bool {
