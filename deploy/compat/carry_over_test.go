@@ -39,7 +39,7 @@ func (c *storedNetwork) carriedWork() func() {
 
 	c.writeHoldings("重新扫描的会议纪要")
 	c.run(c.home, nil, "import", "plan", imported, "--wait")
-	c.run(c.home, nil, "import", "take-over", imported, "--reason", "重新扫描")
+	c.run(c.home, nil, "import", "take-over", imported, "--reason", "重新扫描", "--only-new") // or that release undoes the correction
 	shown := c.await(`{"scans": [{"replaces": true}]}`, "item", "show", found.Items[0].ID)
 	c.await(`{}`, "import", "show", imported, "--wait")
 
