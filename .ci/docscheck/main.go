@@ -186,7 +186,7 @@ func (p programs) check(words []string) string {
 		if name == "" || name == "--help" {
 			continue
 		}
-		if !regexp.MustCompile(`(?m)(^|[\s,\[|])` + regexp.QuoteMeta(name) + `([\s=,\]|]|$)`).MatchString(help) {
+		if !regexp.MustCompile(`(?m)(^|[\s,\[|])` + regexp.QuoteMeta(name) + `([\s=,\[\]|]|$)`).MatchString(help) {
 			return "its help names no flag " + name
 		}
 	}
