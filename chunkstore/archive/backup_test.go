@@ -225,8 +225,7 @@ func TestParentSavesReading(t *testing.T) {
 // cuts returns the lengths and IDs of the chunks of b.
 func cuts(t *testing.T, b []byte, pol chunker.Pol, p repository.ChunkProfile) (lengths []uint, ids []repository.ID) {
 	t.Helper()
-	c := chunker.NewWithBoundaries(bytes.NewReader(b), pol, p.MinBytes, p.MaxBytes)
-	c.SetAverageBits(p.AverageBits)
+	c := chunker.New(bytes.NewReader(b), pol, chunker.WithBoundaries(p.MinBytes, p.MaxBytes), chunker.WithAverageBits(p.AverageBits))
 	for {
 		chunk, err := c.Next(nil)
 		if errors.Is(err, io.EOF) {

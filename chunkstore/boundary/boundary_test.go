@@ -49,8 +49,7 @@ func cuts(t testing.TB, s sizes, content []byte, step int) []int {
 // theirs returns what restic's chunker makes of content.
 func theirs(t testing.TB, s sizes, content []byte) []int {
 	t.Helper()
-	c := chunker.NewWithBoundaries(bytes.NewReader(content), polynomial, s.min, s.max)
-	c.SetAverageBits(s.bits)
+	c := chunker.New(bytes.NewReader(content), polynomial, chunker.WithBoundaries(s.min, s.max), chunker.WithAverageBits(s.bits))
 	var all []int
 	for {
 		chunk, err := c.Next(nil)

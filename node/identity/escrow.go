@@ -78,7 +78,7 @@ func Split(network, code string, n, k int) (Secret, []Share, error) {
 	if !validName(network, maxNetworkLen, false) || !validCode(code) {
 		return Secret{}, nil, fmt.Errorf("split for network %q, code %q: %w", network, code, ErrShare)
 	}
-	scalar := group.P256.RandomScalar(rand.Reader)
+	scalar := group.P256.RandomScalar(rand.Reader) //lint:ignore SA1019 released shares use its scalars, not the curve
 	var secret Secret
 	if err := encodeScalar(secret[:], scalar); err != nil {
 		return Secret{}, nil, err
@@ -158,8 +158,8 @@ func recoverSecret(shares []Share) (Secret, error) {
 	points := make([]secretsharing.Share, len(shares))
 	for i, s := range shares {
 		points[i] = secretsharing.Share{
-			ID:    group.P256.NewScalar().SetUint64(uint64(s.Index)),
-			Value: group.P256.NewScalar().SetBigInt(new(big.Int).SetBytes(s.Value[:])),
+			ID:    group.P256.NewScalar().SetUint64(uint64(s.Index)),                   //lint:ignore SA1019 released shares use its scalars, not the curve
+			Value: group.P256.NewScalar().SetBigInt(new(big.Int).SetBytes(s.Value[:])), //lint:ignore SA1019 released shares use its scalars, not the curve
 		}
 	}
 	scalar, err := secretsharing.Recover(uint(len(points)-1), points)
