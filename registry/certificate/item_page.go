@@ -13,6 +13,7 @@ import (
 
 	"dengbei/registry/internal/clip"
 	"dengbei/registry/item"
+	paper "dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 )
 
@@ -45,7 +46,12 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if err != nil {
 		return err
 	}
-	it, record := v.described(), v.Record
+
+	var later paper.Later
+	if page.Changes != nil {
+		later = *page.Changes
+	}
+	it, record := v.present(later), v.Record
 	data := itemPage{
 		Style: pageCSS, Lang: t.Lang(), Title: t.Text("item.title"), ID: v.ID.String(), Authority: cmp.Or(page.Authority, record.Authority),
 		Date: v.ListedAt.Format(time.DateOnly), T: func(key string) string { return t.Text(key) },
@@ -61,7 +67,7 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if data.Box, err = page.Check.words(t, data.ID).box(); err != nil {
 		return err
 	}
-	data.Facts = t.ProvedRows(v, page.Unit)
+	data.Facts = t.PresentRows(v, page.Unit, later)
 	if v.Correction != nil {
 		data.Date = max(data.Date, v.Correction.ListedAt.Format(time.DateOnly))
 	}

@@ -1,5 +1,5 @@
-// Package papercheck lets anybody check a certificate or an item's proof on the web port. A [Checker] shows no more than that paper does, and
-// writes nothing; only a signed report is registered.
+// Package papercheck lets anybody check a certificate or an item's proof on the web port. A [Checker] shows no more than that paper does in
+// print, and writes nothing; only a signed report is registered.
 package papercheck
 
 import (
@@ -23,6 +23,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/text/typed"
@@ -348,7 +349,7 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 	}
 
 	v := p.confirmed.Item
-	a.Facts = append(a.Facts, p.t.ProvedRows(v, unit)...)
+	a.Facts = append(a.Facts, k.presentRows(ctx, p, unit)...)
 	if err := k.noteLaterCorrection(p, v, a); err != nil {
 		return err
 	}
@@ -357,6 +358,42 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 		a.file = p.itemVerdict(itemlist.HasFile(v.Item.Files, p.File))
 	}
 	return k.certify(p, v.Record, a)
+}
+
+// presentRows describes an item with what it has from its earlier versions, which no proof of it can show. If a list cannot be read, the
+// proof is confirmed all the same.
+func (k *Checker) presentRows(ctx context.Context, p paper, unit string) []certificate.Row {
+	unproved, err := k.unproved(ctx, p)
+	notice := p.t.Changes(rpc.LaterOf(unproved.Notice))
+	if err != nil {
+		notice = p.t.Text("item.inherited_unread")
+	}
+
+	rows := p.t.PresentRows(p.confirmed.Item, unit, rpc.LaterOf(unproved.Fields))
+	if notice != "" {
+		rows = append(rows, certificate.Row{Name: p.t.Text("item.correction"), Value: notice})
+	}
+	return rows
+}
+
+// unproved gives the fields of a labelled item only for its code: they are on the printed page, but not in the proof file.
+func (k *Checker) unproved(ctx context.Context, p paper) (none itemlist.Unproved, _ error) {
+	lineage := k.c.Ledger.State().Lineage()
+	if lineage.Inherited(p.rec) == 0 || storage.NotDestroyed(p.rec) != nil {
+		return none, lineage.Err()
+	}
+	found, err := k.c.Lists.FindCurrent(ctx, p.rec, p.id.Ordinal)
+	if err != nil {
+		return none, err
+	}
+
+	it := found[0].Item
+	unproved, err := k.c.Lists.Unproved(found[0].Entry)
+	isLabelled := it.Restricted || it.TradeSecret || it.Opening == intake.OpeningControlled
+	if isLabelled && typed.Code(p.Code) == "" {
+		unproved.Fields = nil
+	}
+	return unproved, err
 }
 
 // noteLaterCorrection says that a proof is outdated, without the new description.

@@ -145,8 +145,9 @@ type Entry struct {
 	root      *registrypb.ItemRoot
 	tree      *item.Tree
 	corrected *corrections
-	inherits  bool // it may have more from its volume, or from a later version, than its line says
-	uncertain bool // an earlier version cannot be read, and may have had more
+	merged    *merge // nil unless earlier versions have changed it
+	inherits  bool   // it may have more from its volume, or from a later version, than its line says
+	uncertain bool   // an earlier version cannot be read, and may have had more
 
 	appraisedUntil int64
 }

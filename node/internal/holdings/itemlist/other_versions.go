@@ -209,8 +209,12 @@ func (o *otherVersions) applyTo(e *Entry) {
 		all, e.uncertain = append(all, found...), e.uncertain || uncertain
 	}
 
-	if e.Item = Continue(o.record, o.label, e.Item, all...); e.Item.Correction != nil {
+	stated := e.Item
+	if e.Item = Continue(o.record, o.label, stated, all...); e.Item.Correction != nil {
 		e.Item.Correction.Ordinal = e.ID.Ordinal
+	}
+	if e.Item != stated {
+		e.merged = &merge{*stated, *e.Item}
 	}
 }
 
