@@ -38,10 +38,10 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		if err != nil {
 			return nil, err
 		}
-		if err := checkNotDestroyed(e); err != nil {
-			return nil, err
-		}
 		request = cmp.Or(usable...)
+	}
+	if err := s.checkNotDestroyed(e.Version()); err != nil {
+		return nil, err
 	}
 	if req.GetCopy() {
 		if d.Copy, err = s.readerCopy(ctx, request, c); err != nil {

@@ -17,7 +17,6 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -38,7 +37,7 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 	}
 	found := &selection{}
 	for _, e := range items {
-		if err := checkNotDestroyed(e); err != nil {
+		if err := s.checkNotDestroyed(e.Version()); err != nil {
 			return err
 		}
 		found.records = append(found.records, e.Record.GetSeq())
@@ -77,14 +76,6 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 		items = items[n:]
 	}
 	return s.endItems(r, g, found.payload)
-}
-
-// checkNotDestroyed comes before the refusals that advise a new request.
-func checkNotDestroyed(e *itemlist.Entry) error {
-	if at := registry.ItemDestroyedAt(e.Record, e.ID.Ordinal); at != 0 {
-		return fmt.Errorf("item %s, on %s: %w", e.ID, registry.FormatTime(at), registry.ErrItemDestroyed)
-	}
-	return nil
 }
 
 func errNotDigitised(id item.ID) error {

@@ -74,7 +74,7 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Curren
 		if err := s.mayHave(ctx, e.Entry); err != nil {
 			return err
 		}
-		if err := checkNotDestroyed(e.Entry); err != nil {
+		if err := s.checkNotDestroyed(e.Version()); err != nil {
 			return err
 		}
 		if withScans && e.Renditions[0].Replaced { // a new scan shares nothing

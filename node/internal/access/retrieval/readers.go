@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -104,13 +103,13 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.Cu
 
 	found, err := s.entries(ctx, ids...)
 	for _, e := range found {
-		switch closed := s.mayHave(ctx, e.Entry); {
+		switch closed, destroyed := s.mayHave(ctx, e.Entry), s.checkNotDestroyed(e.Version()); {
 		case errors.Is(closed, visibility.ErrTradeSecret):
 			return nil, message.New("use.secret_item", "item", e.ID.String()).Wrap(rpc.ErrDenied)
 		case closed != nil:
 			return nil, closed
-		case e.Destroyed():
-			return nil, fmt.Errorf("item %s: %w", e.ID, registry.ErrItemDestroyed)
+		case destroyed != nil:
+			return nil, destroyed
 		case e.Description.IsNotDigitised():
 			return nil, errNotDigitised(e.ID)
 		case len(e.Description.Files) == 0:

@@ -143,6 +143,8 @@ func (v *ViewCheck) permitted(path string, holders itemlist.Holders, ordinal int
 		return Permit{}, v.labels.err
 	case len(kept) == 0:
 		return Permit{}, registry.ErrItemDestroyed
+	case !slices.ContainsFunc(kept, func(h itemlist.Holder) bool { return v.notDestroyed(h.Ordinal) == nil }): // in their later versions
+		return Permit{}, v.notDestroyed(kept[0].Ordinal)
 	case all && v.notWhole != nil:
 		return Permit{}, v.notWhole
 	case len(direct) == 0, all && len(direct) < len(kept): // a request decides

@@ -67,6 +67,7 @@ type ViewCheck struct {
 	notWhole          error // why a reader gets only the known pages of a shared file
 	requests          func() ([]cover, error)
 	sharing           func() (itemlist.Sharing, error)
+	notDestroyed      func(ordinal int) error
 }
 
 // Viewing returns the check for the files of a record, which reads what it needs once. The caller belongs to this centre and may know of
@@ -79,6 +80,8 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 		record: rec, by: by, labels: &labels{},
 		requests: sync.OnceValues(func() ([]cover, error) { return s.coversOf(ctx, rec, id, level) }),
 		sharing:  sync.OnceValues(func() (itemlist.Sharing, error) { return s.lists.Sharing(ctx, rec) }),
+
+		notDestroyed: func(ordinal int) error { return s.checkNotDestroyed(registry.Version{Record: rec, Ordinal: ordinal}) },
 	}
 
 	hidden, err := s.keys.OpenRecord(rec)
@@ -96,7 +99,8 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 	// A unit that may see all of its record does so also while the list is lost.
 	alone := s.records.Caller(ctx, visibility.Look)
 	seesSecrets := alone.Decide(all.Labelled(intake.TradeSecret)).Allows(visibility.Content)
-	if !seesSecrets || len(rec.GetLeftOut()) > 0 || alone.DependsOnItems(all) || s.NoneWithheld(ctx, rec) != nil {
+	itemsDiffer := len(rec.GetLeftOut()) > 0 || s.mayHaveDestroyedVersions(rec)
+	if !seesSecrets || itemsDiffer || alone.DependsOnItems(all) || s.NoneWithheld(ctx, rec) != nil {
 		v.labels = s.readLabels(ctx, rec)
 	}
 	v.holding = s.isStaff(caller) && s.inCustody(rec)
@@ -119,7 +123,13 @@ func (v *ViewCheck) takesRequest(ordinal int) bool {
 
 // whole checks a file that is not known to be shared.
 func (v *ViewCheck) whole(path string) (Permit, error) {
-	of, _ := enclosing(v.labels.items, path)
+	of, isOfItem := enclosing(v.labels.items, path)
+	if isOfItem {
+		if err := v.notDestroyed(of.Ordinal); err != nil {
+			return Permit{}, err
+		}
+	}
+
 	refusal, direct := v.noRequest(), !v.takesRequest(of.Ordinal)
 	if v.holding && direct {
 		var item string
