@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/people/units"
+	"dengbei/node/nodepb"
 	"dengbei/node/officer/access"
 	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
@@ -29,11 +30,16 @@ func (s *Service) Review(c rpc.Call) (func(error), error) {
 		return nil, err
 	}
 	unread := !c.New || asksForCertificate(c.Request.(proto.Message)) // a certificate is of no use until it is fetched
-	if _, known := s.cfg.Store.Find(draft.Act, unread, time.Now()); !known {
+	last, known := s.cfg.Store.Find(draft.Act, unread, time.Now())
+	if !known {
 		if err := s.check(c); err != nil {
 			return nil, err
 		}
 	}
+	if known && last.State == review.Done && s.isNeededAgain(c) {
+		unread = false
+	}
+
 	stands := func(name string) bool {
 		a, _ := s.cfg.Accounts.Get(name)
 		return mayApprove(a, draft.Act) || name != "" && name == s.cfg.StandIn()
@@ -53,6 +59,13 @@ func (s *Service) Review(c rpc.Call) (func(error), error) {
 		return nil, err
 	}
 	return ended, nil
+}
+
+// isNeededAgain reports whether a call is a new one, although it equals one that was carried out. A cancellation leaves none of its
+// records in force, so one that passes its check is about those of a repeated import.
+func (s *Service) isNeededAgain(c rpc.Call) bool {
+	checkTells := c.Method == nodepb.ImportChecks_Cancel_FullMethodName && s.cfg.Checks[c.Method] != nil
+	return checkTells && s.check(c) == nil
 }
 
 // draft returns the review that a call needs, unless nobody could approve it.
