@@ -13,6 +13,8 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
@@ -185,6 +187,37 @@ func TestWhoConfirmsAStepOfTheClock(t *testing.T) {
 		if inDoubt, believed := c.Ledger.DateInDoubt(), time.Until(c.Ledger.Date()).Round(10*time.Minute); inDoubt != tt.inDoubt || believed != tt.believed {
 			t.Errorf("%s: in doubt %t, with %s believed; want %t and %s", tt.name, inDoubt, believed, tt.inDoubt, tt.believed)
 		}
+	}
+}
+
+// A credential that is dated ahead shuts out every unit and centre whose clock is right.
+func TestRenewalWaitsForADateInDoubt(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	set := c.SettableClock()
+	renews := func() bool {
+		dir := datadir.CredentialsDir(c.Config)
+		before, err := identity.Load(dir, cluster.NodeCredential)
+		must(t, err)
+		must(t, c.Cluster.RenewDue(t.Context(), c.Ledger.Now()))
+		after, err := identity.Load(dir, cluster.NodeCredential)
+		must(t, err)
+		return !after.Leaf.Equal(before.Leaf)
+	}
+
+	set(identity.CredentialLifetime + wholeDay)
+	if !renews() {
+		t.Error("a credential that has ended by the clock stays, so that no officer could confirm the date")
+	}
+
+	set(identity.CredentialLifetime - 100*wholeDay)
+	if renews() {
+		t.Error("a credential that still works was renewed under a date in doubt")
+	}
+
+	must(t, c.confirmDate(t, c.Ledger.Now()))
+	if !renews() {
+		t.Error("a credential that is due stays after the date was confirmed")
 	}
 }
 

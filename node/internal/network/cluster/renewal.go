@@ -45,7 +45,7 @@ func (s *Service) RenewDue(ctx context.Context, at time.Time) error {
 	for _, name := range s.CredentialNames() {
 		cred, err := identity.Load(datadir.CredentialsDir(s.cfg), name)
 		switch {
-		case err == nil && at.Before(cred.RenewAt()) && !at.Before(cred.Leaf.NotBefore) && cred.Under(s.trust.CA()):
+		case err == nil && !s.isDue(cred, at):
 		case name == NodeCredential:
 			err = s.renewOwn(ctx)
 		case err == nil || errors.Is(err, fs.ErrNotExist):
@@ -57,6 +57,17 @@ func (s *Service) RenewDue(ctx context.Context, at time.Time) error {
 		}
 	}
 	return errors.Join(failed...)
+}
+
+// isDue reports whether a credential must be renewed at a time.
+func (s *Service) isDue(cred *identity.Credential, at time.Time) bool {
+	due := cred.RenewAt()
+	if s.ledger.DateInDoubt() { // a new one may be dated ahead, which shuts out all whose clocks are right
+		due = cred.NotAfter()
+	}
+
+	notYetValid := at.Before(cred.Leaf.NotBefore)
+	return !at.Before(due) || notYetValid || !cred.Under(s.trust.CA())
 }
 
 // issued is a certificate as the CA gives it.

@@ -29,7 +29,11 @@ func (s *Service) credentialsJob() job.Job {
 	set := clockSetting()
 	changes := func() uint64 {
 		network, _ := s.ledger.State().Network() // none has no former CA
-		return uint64(len(network.GetFormerCaCertificates())) + s.halfway.Load() + set()<<32
+		version := uint64(len(network.GetFormerCaCertificates())) + s.halfway.Load() + set()<<32
+		if s.ledger.DateInDoubt() { // a renewal that waits for the date follows as soon as that is confirmed
+			version += 1 << 31
+		}
+		return version
 	}
 	return job.Job{
 		Name: "renew-credentials", Every: 12 * time.Hour, Version: changes, Retry: keyRetry, Failure: job.Warn("a credential is not renewed yet"),
