@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/status/alarm"
 )
 
@@ -42,11 +43,16 @@ func (a *appraisal) destructions() int {
 func (w *world) leaderAhead() {
 	need(w.whole() && len(w.voters()) == 1)
 	c := w.voters()[0]
+
+	// The server rightly refuses a credential that has run out by its clock.
+	const farthest = 200 * day
+	w.replaceCredentials(today().Add(farthest + day - identity.CredentialLifetime))
+
 	r, dir := w.newRecord(pick(w, w.units, (*unit).active))
 	w.awaitQuiet()
 	w.touch(c)
 
-	w.setClock(c, oneOf(w, 5*day, 40*day, 200*day))
+	w.setClock(c, oneOf(w, 5*day, 40*day, farthest))
 	w.awaitDateQuestion(c)
 	await := w.handIn(r, dir)
 	r.expectUnregistered()
