@@ -57,4 +57,7 @@ var corrections = []correction{{
 		{"CSV 是否涉密:C=是", "是否涉密=是"},
 		{"FoxPro SFSM:L=T", "SFSM=T"},
 	},
+}, {
+	reason:      "A catalogue in XML that is not read gives a warning and waits for an officer, since its labels and terms do not count.",
+	differences: []difference{{"XML list in a folder: submission", "inspection", "MANUAL", "WARN"}},
 }}
