@@ -221,7 +221,7 @@ func (n *consoleNetwork) wantRefused(r keptRecord, refusal string) {
 
 // wantListed goes from the first page to the list of what only this server has, which must be one record and one block.
 func (n *consoleNetwork) wantListed(c *consoleCentre, r, blocked keptRecord) {
-	n.await(c, "members/put-back", `document.querySelector("main td")`) // the registries are compared after the stop
+	n.await(c, "members/put-back", `document.querySelectorAll("main td:first-child").length > 1`) // the record follows once the registries are compared
 
 	n.as(c.started, firstOfficer, "alarms").sees(putBackRefusal)
 	n.lookInBothLanguages("put-back-alarms")
