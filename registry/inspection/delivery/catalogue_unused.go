@@ -11,7 +11,9 @@ import (
 
 // MayHoldCatalogue reports by their names whether [Options.UnusedCatalogues] can find something among files.
 func MayHoldCatalogue(files []intake.File) bool {
-	return len(files) > 1 && slices.ContainsFunc(files, func(f intake.File) bool { return hasTableName(f.Path) || listNames.MatchString(path.Base(f.Path)) })
+	return len(files) > 1 && slices.ContainsFunc(files, func(f intake.File) bool {
+		return hasTableName(f.Path) || hasDataName(f.Path) || listNames.MatchString(path.Base(f.Path))
+	})
 }
 
 // unusedCatalogues names the files that look like a catalogue in a package that was read without one. Beside a catalogue they are named as
@@ -22,15 +24,20 @@ func (r *reading) unusedCatalogues() error {
 	}
 	groups := r.tableFiles()
 	for _, c := range slices.Concat(groups[0][:min(len(groups[0]), maxUnnamedTables)], groups[1]) {
-		if c.naming == unnamed && !hasTableName(c.path) {
+		if c.naming == unnamed && !hasTableName(c.path) && !hasDataName(c.path) {
 			continue
 		}
 		budget := table.Budget(table.MaxMemory)
 		if err := r.openCatalogue(c, &budget); err != nil {
 			return err
 		}
+		if r.labelsItems(c) {
+			r.nameUnread(c.path)
+		}
+
 		name := path.Base(c.path)
 		switch {
+		case c.naming == unnamed && !hasTableName(c.path):
 		case c.naming == ownName, c.naming != unnamed && table.IsSpecialName(name), slices.ContainsFunc(c.sheets, (*catalogueSheet).looksArchival):
 			r.warn("table_unused", c.path)
 		case c.naming != unnamed && (strings.Contains(name, "目录") || strings.Contains(name, "清册")):
@@ -50,23 +57,4 @@ func (r *reading) unusedCatalogues() error {
 func (s *catalogueSheet) looksArchival() bool {
 	h := s.Headings[0]
 	return len(s.Entries) > 0 && (s.special != table.NotSpecial || isArchival(h) || h.Columns[max(h.Index(table.Title), 0)].Heading == table.Title)
-}
-
-// isXMLCatalogue reports the name of a catalogue that a records program has exported, such as 卷内目录.xml. Much other software has a catalog.xml.
-func isXMLCatalogue(file string) bool {
-	return strings.EqualFold(path.Ext(file), ".xml") && namingOf(file) == ownName && chinese.MatchString(path.Base(file))
-}
-
-// nameXMLCatalogues warns of each such file that no catalogue accounts for. The labels and terms in it would not count.
-func (r *reading) nameXMLCatalogues() {
-	if !r.opt.UnusedCatalogues || r.opt.Basic || len(r.files) < 2 {
-		return
-	}
-
-	for _, f := range r.files {
-		if isXMLCatalogue(f.Path) && !isSystemFile(f.Path) && !r.knownXML[f.Path] {
-			r.look("1-12", 0, 0)
-			r.warn("catalogue_xml_unread", f.Path)
-		}
-	}
 }

@@ -161,7 +161,9 @@ func (r *reading) run() (*Delivery, error) {
 	if err := r.read(form); err != nil {
 		return nil, err
 	}
-	r.nameXMLCatalogues()
+	if err := r.nameUnreadLists(form); err != nil {
+		return nil, err
+	}
 	r.nameUnusedColumns(form)
 	r.describeColumns(form)
 	if err := r.verify(); err != nil {

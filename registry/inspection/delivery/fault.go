@@ -107,7 +107,7 @@ var rules = map[string]rule{
 	"catalogue_code_twice":      {"1-8", ""},
 	"catalogue_empty":           {"1-12", ""},
 	"catalogue_not_alone":       {"1-13", ""},
-	"catalogue_xml_unread":      {"1-12", ""},
+	"catalogue_unread":          {"1-12", ""},
 	"catalogue_sequence":        {"2-6", ""},
 
 	"sheet_unreadable":    {"3-1", ""},

@@ -34,7 +34,7 @@ type reading struct {
 	faults    map[faultKind]int
 	checked   map[string]*Checked
 	claims    []claim
-	knownXML  map[string]bool      // paths of the XML catalogues that were read as tables, or that a row lists
+	accounted map[string]bool      // see account
 	folded    map[string]int32     // see fold: path → place in the tree
 	common    []intake.Element     // that every item has
 	stated    map[int][]string     // sums of claims by file; see claim

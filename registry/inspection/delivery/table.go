@@ -163,11 +163,10 @@ func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) e
 	for _, c := range found.taken {
 		r.explain(c)
 	}
-	r.knownXML = map[string]bool{}
 	for i := range r.files {
 		switch {
-		case described[i] && isXMLCatalogue(r.files[i].Path):
-			r.knownXML[r.files[i].Path] = true
+		case described[i] && r.opt.UnusedCatalogues && hasDataName(r.files[i].Path):
+			r.account(r.files[i].Path)
 		case described[i] || isSystemFile(r.files[i].Path):
 		case alone:
 			r.fail("catalogue_not_alone", r.files[i].Path)

@@ -68,7 +68,7 @@ func (i *ItemResult) askAboutFailures() {
 
 // needsOfficer reports a warning that no policy accepts, other than one about a signature.
 func (f Finding) needsOfficer() bool {
-	codes := []string{"retention_code", codeRefused, "stream_unmarked", "dump_cut", "dump_failed", "dump_unproven", "catalogue_xml_unread"}
+	codes := []string{"retention_code", codeRefused, "stream_unmarked", "dump_cut", "dump_failed", "dump_unproven", "catalogue_unread"}
 	return slices.Contains(codes, f.Code) || strings.HasPrefix(f.Code, "mapping_missing")
 }
 

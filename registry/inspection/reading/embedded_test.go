@@ -125,6 +125,7 @@ func TestXMLFilesAreAskedOnceWhetherTheyAreEncapsulated(t *testing.T) {
 		return open(record, path)
 	}
 	must(t, Add(t.Context(), &p))
+	opened-- // as a possible catalogue
 	_, err := p.Classified(t.Context(), 0)
 	var inside []string
 	must(t, err, p.Inside(t.Context(), 0, func(f fournature.Inner) error {

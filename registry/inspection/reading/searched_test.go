@@ -40,9 +40,9 @@ func afterTheGate(t *testing.T, all files, shared bool) (*fournature.Report, map
 
 func TestTheInspectionDoesNotSearchAgainWhatTheGateFoundClean(t *testing.T) {
 	_, opened := afterTheGate(t, files{"z.txt": "通知", "a/b/c.txt": "正文", "a/b/元数据.xml": "<a><题名>通知</题名></a>"}, true)
-	for _, name := range []string{"a/b/c.txt", "a/b/元数据.xml"} {
-		if opened[name] != 2 {
-			t.Errorf("%s was opened %d times; want once by the gate and once for its digests", name, opened[name])
+	for name, want := range map[string]int{"a/b/c.txt": 2, "a/b/元数据.xml": 3} {
+		if opened[name] != want {
+			t.Errorf("%s was opened %d times; want once by the gate, once for its digests, and XML once as a possible catalogue", name, opened[name])
 		}
 	}
 }
