@@ -5660,6 +5660,7 @@ type Record struct {
 	Converts          string                 `protobuf:"bytes,70,opt,name=converts,proto3" json:"converts,omitempty"`                                             // number of the record whose content this one has in other formats, if this node may know it; Show only
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
 	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed, incomplete or reload-failed; at its own centre
+	Overdue           bool                   `protobuf:"varint,197,opt,name=overdue,proto3" json:"overdue,omitempty"`                                             // it is the newest version of a series that came regularly and has stopped; at its own centre
 	Caveats           []*Caveat              `protobuf:"bytes,192,rep,name=caveats,proto3" json:"caveats,omitempty"`                                              // what a dump in it may lack, if the caller may see its hidden fields
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
 	Lost              bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                   // no centre is known to have all of its files, so it has no copies
@@ -5810,6 +5811,13 @@ func (x *Record) GetSuspect() string {
 		return x.Suspect
 	}
 	return ""
+}
+
+func (x *Record) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
+	}
+	return false
 }
 
 func (x *Record) GetCaveats() []*Caveat {
@@ -12370,7 +12378,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
 	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
 	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xcc\x06\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xe7\x06\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12388,7 +12396,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\vundisclosed\x18\x1c \x01(\bR\vundisclosed\x12\x1a\n" +
 	"\bconverts\x18F \x01(\tR\bconverts\x12-\n" +
 	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12\x19\n" +
-	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x122\n" +
+	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12\x19\n" +
+	"\aoverdue\x18\xc5\x01 \x01(\bR\aoverdue\x122\n" +
 	"\acaveats\x18\xc0\x01 \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\x12 \n" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12\x13\n" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12!\n" +
