@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"time"
+
+	"dengbei/node/status/cadence"
 )
 
 // Status is how a job stands.
@@ -19,6 +21,9 @@ type Status struct {
 	Unsent    int       `json:"unsent"`            // deliveries without a receipt
 	Kept      int       `json:"kept"`              // dumps that are still on this machine
 	Suspect   string    `json:"suspect,omitempty"` // as in [Word], of the newest delivery
+	// Overdue says that the folders of a job came regularly and have stopped. Newest is when the last of such folders came.
+	Overdue bool      `json:"overdue"`
+	Newest  time.Time `json:"newest,omitzero"`
 	// Returned lists what the centre has returned or refused and that was not replaced since, with its reasons.
 	Returned []Delivery `json:"returned"`
 }
@@ -75,8 +80,26 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 		}
 		s.Done, s.Next, s.Trouble = state.Done, job.next(state.Done).UTC(), state.Trouble
 		s.Missed = now.Sub(s.Next) > c.AlarmAfter
-		s.OK = !s.Missed && s.Trouble == "" && len(s.Returned) == 0 && s.Suspect == ""
+		usual := job.cadence(j.all)
+		s.Overdue, s.Newest = usual.Overdue(now), usual.Last
+		s.OK = !s.Missed && !s.Overdue && s.Trouble == "" && len(s.Returned) == 0 && s.Suspect == ""
 		out = append(out, s)
 	}
 	return out, nil
+}
+
+// cadence returns how regularly a watched folder was filled. A dump that is not made is a missed run instead.
+func (j *Job) cadence(deliveries []*Delivery) cadence.Cadence {
+	if j.Folder == "" {
+		return cadence.Cadence{}
+	}
+
+	var times []time.Time
+	for _, d := range deliveries {
+		times = append(times, d.At)
+	}
+	if j.Series != "" {
+		return cadence.OfSeries(times)
+	}
+	return cadence.OfFolder(times)
 }

@@ -55,7 +55,7 @@ func nodeArrows() map[string][]string {
 	allowed := []string{
 		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
 		"node/config", "node/consensus", "node/durable", "node/identity", "node/logbook", "node/nodepb", "node/rpc", "node/use",
-		"node/officer/access", "node/officer/account", "node/officer/escrow", "node/officer/review", "node/status/alarm", "node/client/coverage",
+		"node/officer/access", "node/officer/account", "node/officer/escrow", "node/officer/review", "node/status/alarm", "node/status/cadence", "node/client/coverage",
 		"node/client/handover", "node/client/sheet", "docs/formats", // some papers are printed by the node
 	}
 	table := map[string][]string{}

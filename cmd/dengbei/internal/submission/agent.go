@@ -72,7 +72,7 @@ func agentStatusCommand(a *cli.App) *cobra.Command {
 		Use:   "status --config FILE",
 		Short: "tell how every job of the agent stands",
 		Long: `Tell how every job of the agent stands, from what it has written down; the agent need not run. Exit status 1 says that a run was missed or
-is not done, or that the centre has returned or refused a delivery, or finds the newest version suspect.`,
+is not done, that regular exports have stopped, or that the centre has returned or refused a delivery, or finds the newest version suspect.`,
 		RunE: func(*cobra.Command, []string) error {
 			c, err := agentConfig(file)
 			if err != nil {
@@ -107,6 +107,8 @@ func jobText(w io.Writer, s agent.Status) {
 	word := "ok"
 	if s.Missed {
 		word = "MISSED"
+	} else if s.Overdue {
+		word = "OVERDUE"
 	} else if !s.OK {
 		word = "NOT DONE"
 	}
@@ -115,6 +117,9 @@ func jobText(w io.Writer, s agent.Status) {
 		fmt.Fprintf(w, "\tlast run %s, next due %s\n", term.Instant(s.Done.UnixMilli()), term.Instant(s.Next.UnixMilli()))
 	}
 	fmt.Fprintf(w, "\t%d received, %d with certificates, %d without a receipt yet\n", s.Received, s.Certified, s.Unsent)
+	if s.Overdue {
+		fmt.Fprintf(w, "\tfolders came regularly until %s, and none since: check the export\n", term.Instant(s.Newest.UnixMilli()))
+	}
 	if s.Kept > 0 {
 		fmt.Fprintf(w, "\t%d dumps stay on this machine until another centre has them and their key is escrowed, or until a later one replaces them\n", s.Kept)
 	}

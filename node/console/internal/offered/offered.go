@@ -69,6 +69,8 @@ func ForVersion(rec *nodepb.Record) []string {
 		return nil
 	case rec.GetSuspect() != "":
 		return []string{"records/confirm-version"}
+	case rec.GetOverdue():
+		return []string{"records/confirm-version", "records/reload-failed"}
 	}
 	return []string{"records/reload-failed"}
 }

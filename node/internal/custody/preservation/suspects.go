@@ -4,22 +4,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"time"
 
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/suspect"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/cadence"
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
-// eachSuspect calls f with the open suspect versions of each of this centre's series that has some.
-func (s *Service) eachSuspect(f func(open []suspect.Version)) error {
+// seriesFault is what somebody has to act on in a series.
+type seriesFault struct {
+	record *registrypb.Record // the oldest open suspect version, or the newest of a series that has stopped
+	count  int
+	what   *message.Message
+}
+
+// eachSeriesFault calls f for each of this centre's series that has open suspect versions, and for each that is overdue.
+func (s *Service) eachSeriesFault(f func(seriesFault)) error {
 	state := s.ledger.State()
 	all, failed := state.Repositories(s.cfg.Centre)
 	seen := map[uint64]bool{} // a series may have several repositories
@@ -35,7 +46,12 @@ func (s *Service) eachSuspect(f func(open []suspect.Version)) error {
 		}
 		found, unjudged := s.records.FindingsOf(newest)
 		if failed = errors.Join(failed, err, unjudged); len(found.Open) > 0 {
-			f(found.Open)
+			f(seriesFault{found.Open[0].Record, len(found.Open), describeSuspect(found.Open[0])})
+		}
+
+		overdue, err := found.Overdue(state, newest, s.ledger.Date())
+		if failed = errors.Join(failed, err); overdue {
+			f(seriesFault{newest, 1, describeOverdue(newest, found.Cadence)})
 		}
 	}
 	return failed
@@ -55,19 +71,24 @@ func describeSuspect(v suspect.Version) *message.Message {
 	}
 }
 
-// SuspectAlarms names the oldest open suspect version of each series.
+func describeOverdue(newest *registrypb.Record, c cadence.Cadence) *message.Message {
+	return message.New("version.overdue", "name", newest.GetSeries(), "record", newest.GetNumber(),
+		"days", strconv.Itoa(c.Days()), "date", c.Last.In(beijing.Zone).Format(time.DateOnly))
+}
+
+// SuspectAlarms names the oldest open suspect version of each series, and each series that has stopped.
 func (s *Service) SuspectAlarms() (alarms []error, err error) {
-	err = s.eachSuspect(func(open []suspect.Version) { alarms = append(alarms, describeSuspect(open[0])) })
+	err = s.eachSeriesFault(func(f seriesFault) { alarms = append(alarms, f.what) })
 	return alarms, err
 }
 
 // DueSuspects is [Service.SuspectAlarms] for the to-do list of an officer or a unit.
 func (s *Service) DueSuspects(ctx context.Context) (items []*nodepb.DueItem, err error) {
-	err = s.eachSuspect(func(open []suspect.Version) {
+	err = s.eachSeriesFault(func(f seriesFault) {
 		// It fails for a record that the caller may not see.
-		if rec, err := s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: open[0].Record.GetNumber()}); err == nil {
-			item := &nodepb.DueItem{Kind: "version", Subject: rec.GetNumber(), Count: uint32(len(open)), SinceMillis: rec.GetRegisteredAtMillis()}
-			items = append(items, call.Remind(item, describeSuspect(open[0]).Wrap(message.New("due.version"))))
+		if rec, err := s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: f.record.GetNumber()}); err == nil {
+			item := &nodepb.DueItem{Kind: "version", Subject: rec.GetNumber(), Count: uint32(f.count), SinceMillis: rec.GetRegisteredAtMillis()}
+			items = append(items, call.Remind(item, f.what.Wrap(message.New("due.version"))))
 		}
 	})
 	return items, err
@@ -101,11 +122,14 @@ func (s *Service) markVersion(ctx context.Context, req *nodepb.MarkVersionReques
 	}
 	last, err := suspect.Mark(s.ledger.State(), rec)
 	found, unjudged := s.records.FindingsOf(rec)
-	if err := errors.Join(err, unjudged, storage.NotDestroyed(rec)); err != nil {
+	overdue, unknown := found.Overdue(s.ledger.State(), rec, s.ledger.Date())
+	if err := errors.Join(err, unjudged, unknown, storage.NotDestroyed(rec)); err != nil {
 		return nil, err
 	}
-	if last.GetKind() != string(kind) {
-		if kind == life.VersionConfirmed && found.Reasons[rec.GetVersion()] == "" {
+
+	endsSeries := overdue && kind == life.VersionConfirmed
+	if last.GetKind() != string(kind) || endsSeries {
+		if kind == life.VersionConfirmed && found.Reasons[rec.GetVersion()] == "" && !endsSeries {
 			return nil, fmt.Errorf("%w: %w", message.New("version.not_suspect", "record", rec.GetNumber()), rpc.ErrState)
 		}
 		event := ledger.AboutRecord(rec)

@@ -152,6 +152,7 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 			return nil, err
 		}
 		v.Suspect = string(found.Reasons[rec.GetVersion()])
+		v.Overdue, _ = found.Overdue(s.c.Ledger.State(), rec, s.c.Ledger.Date()) // the alarm reports an error
 	}
 	v.ConversionDiffers, err = recordinfo.ConversionDiffers(state, rec.GetSeq())
 	return v, err

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/status/cadence"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -22,6 +24,7 @@ const lookBack = 100
 type Findings struct {
 	Reasons map[uint64]Reason // by version
 	Open    []Version         // those that somebody has to act on, oldest first
+	Cadence cadence.Cadence   // of all versions, by their receipt
 
 	versions uint64
 	basis    []*registrypb.Record // the findings hold while these are unchanged
@@ -73,7 +76,9 @@ func (f *Finder) Judge(unit, name string) (History, Findings, error) {
 	h.judge()
 	open, lastGood := h.open()
 	found := Findings{Reasons: map[uint64]Reason{}, Open: open, versions: uint64(len(h))}
+	var received []time.Time
 	for _, v := range h {
+		received = append(received, time.UnixMilli(v.Record.GetReceivedAtMillis()))
 		if v.Reason != "" && !registry.Blocked(v.Record) {
 			found.Reasons[v.Record.GetVersion()] = v.Reason
 		}
@@ -81,6 +86,7 @@ func (f *Finder) Judge(unit, name string) (History, Findings, error) {
 			found.basis = append(found.basis, v.Record)
 		}
 	}
+	found.Cadence = cadence.OfSeries(received)
 	f.cache[seriesID{unit, name}] = found
 	return h, found, nil
 }
@@ -137,4 +143,16 @@ func Mark(state *registry.State, rec *registrypb.Record) (*registrypb.Event, err
 		return nil, nil
 	}
 	return e, err
+}
+
+// Overdue reports whether rec is the newest version of a series that has stopped. An officer who confirms it after that says that the
+// series has ended.
+func (f Findings) Overdue(state *registry.State, rec *registrypb.Record, now time.Time) (bool, error) {
+	if rec.GetVersion() != f.versions || !f.Cadence.Overdue(now) {
+		return false, nil
+	}
+
+	mark, err := Mark(state, rec)
+	ended := life.Event(mark.GetKind()) == life.VersionConfirmed && f.Cadence.Overdue(time.UnixMilli(mark.GetAtMillis()))
+	return !ended, err
 }
