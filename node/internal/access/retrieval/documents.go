@@ -43,6 +43,9 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 	if err := s.checkNotDestroyed(e.Version()); err != nil {
 		return nil, err
 	}
+	if err := s.searchForReader(ctx, request, false, c); err != nil {
+		return nil, err
+	}
 	if req.GetCopy() {
 		if d.Copy, err = s.readerCopy(ctx, request, c); err != nil {
 			return nil, err

@@ -52,7 +52,14 @@ func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*
 	if err != nil {
 		return nil, nil, err
 	}
-	return &g, found, s.covers(ctx, &g, found, !req.GetAsRegistered())
+	if err := s.covers(ctx, &g, found, !req.GetAsRegistered()); err != nil || g.use == nil || g.use.byUnit() {
+		return &g, found, err
+	}
+
+	if err := s.searchForReader(ctx, g.use, true, found...); err != nil {
+		return nil, nil, err
+	}
+	return &g, found, s.covers(ctx, &g, found, !req.GetAsRegistered()) // the search may have withheld an item
 }
 
 // covers returns nil if a grant permits giving out every one of some items, with their present files or else the registered ones.

@@ -143,6 +143,11 @@ func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningReques
 	if err := s.admit(ctx); err != nil {
 		return nil, err
 	}
+	if req.GetDecision() == stateOpened {
+		if err := s.searchScans(ctx, ids); err != nil {
+			return nil, err
+		}
+	}
 	found, err := s.find(ctx, &nodepb.ListOpeningsRequest{Ids: ids})
 	if err != nil {
 		return nil, err

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -45,4 +47,18 @@ func newestOf(notices map[int]*registrypb.Notice) (seq uint64) {
 		seq = max(seq, n.GetSeq())
 	}
 	return seq
+}
+
+// searchScans has the pages of some items searched for secrecy marks before they are opened. An item with a mark is then no longer listed.
+func (s *Service) searchScans(ctx context.Context, ids []string) error {
+	found, err := s.find(ctx, &nodepb.ListOpeningsRequest{Ids: ids})
+	if err != nil {
+		return err
+	}
+
+	var items []registry.Version
+	for _, e := range found {
+		items = append(items, registry.Version{Record: e.record, Ordinal: e.id.Ordinal})
+	}
+	return s.c.Search.SearchNow(ctx, items...)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -120,4 +121,23 @@ func (w *writer) dropScans(first, last key) {
 	w.exec("DELETE FROM scanned WHERE id BETWEEN ? AND ?", first, last)
 	w.exec("DELETE FROM read_file WHERE id BETWEEN ? AND ?", first, last)
 	w.exec("DELETE FROM unsaved WHERE id BETWEEN ? AND ?", first, last)
+}
+
+// PendingItem returns the work on one item's text and scans, which has no files if nothing is left, and whether the index has the item.
+// It fails if the index does not know of the record yet, since it could then keep no question about it.
+func (x *Index) PendingItem(ctx context.Context, record uint64, ordinal int) (_ Extraction, indexed bool, _ error) {
+	id := keyOf(record, ordinal)
+	found, err := view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
+		const query = "SELECT EXISTS (SELECT 1 FROM item WHERE id = ?) FROM record WHERE seq = ? AND NOT destroyed"
+		if err := tx.QueryRow(query, id, record).Scan(&indexed); err != nil {
+			return nil, fmt.Errorf("find record %d in the index: %w", record, err)
+		}
+		return extractions(ctx, tx, `SELECT p.id, ifnull(s.failures, p.failures), i.json, ifnull(s.pages, 0), ifnull(s.waiting, 0),
+			ifnull(s.unread, 0), ifnull(s.file, 0), 0
+			FROM pending p CROSS JOIN item i ON i.id = p.id LEFT JOIN scanned s ON s.id = p.id AND s.waiting > 0 WHERE p.id = ?`, id)
+	})
+	if len(found) == 0 {
+		return Extraction{}, indexed, err
+	}
+	return found[0], indexed, err
 }

@@ -17,6 +17,7 @@ type scannedItem struct {
 	readers  int
 	closed   bool              // a reader has left, so a further one would find nothing to do
 	complete bool              // a reader has reached the end, or failed
+	searched bool              // no page was left to read when its text was indexed
 	err      error             // of its readers
 	skipped  []<-chan struct{} // closed when a page that another reader had claimed is done
 }
@@ -60,14 +61,18 @@ func (round *scanRound) readItem(ctx context.Context, it *scannedItem, e itemind
 	for _, done := range it.skipped { // another item may have the same file
 		<-done
 	}
-	return true, files.indexScanned(ctx, e, it.err)
+	var err error
+	it.searched, err = files.indexScanned(ctx, e, it.err)
+	return true, err
 }
 
-// indexScanned stores the text of an item whose reading has ended with err.
-func (r *recordFiles) indexScanned(ctx context.Context, e itemindex.Extraction, err error) error {
+// indexScanned stores the text of an item whose reading has ended with err, and reports whether no page is left to read.
+func (r *recordFiles) indexScanned(ctx context.Context, e itemindex.Extraction, err error) (searched bool, _ error) {
 	if err == nil {
 		err = r.text(ctx, &e)
 	}
+	searched = err == nil && e.Waiting == 0
+
 	if e.Failures++; err == nil && e.Failures >= textAttempts { // the rest stays unread
 		e.Waiting = 0
 	}
@@ -79,7 +84,7 @@ func (r *recordFiles) indexScanned(ctx context.Context, e itemindex.Extraction, 
 	if r.knownAbsent(e.Record, err) {
 		err = nil
 	}
-	return errors.Join(err, r.putText(ctx, []itemindex.Extraction{e}))
+	return searched, errors.Join(err, r.putText(ctx, []itemindex.Extraction{e}))
 }
 
 // scanReader gives the files of an item to a worker, one after the other.

@@ -51,7 +51,7 @@ type scanRound struct {
 	*Service
 	units    []string
 	began    time.Time
-	claims   pageClaims
+	awaited  bool         // a person waits for it: see [Service.SearchNow]
 	ending   atomic.Bool  // readers stop after their present page
 	lastPage atomic.Int64 // when one was last read, as a duration since began
 	ended    chan readerEnd
@@ -96,6 +96,10 @@ func (s *Service) ReadScans(ctx context.Context) (int, error) {
 }
 
 func (r *scanRound) goesOn() bool {
+	if r.awaited {
+		return time.Since(r.began) < searchNowTurn
+	}
+
 	now, err := r.scanSettings()
 	if err != nil || now.stops() != "" || !slices.Equal(now.Units, r.units) || time.Since(r.began) > scanTurn || r.cfg.Busy() {
 		r.ending.Store(true)

@@ -71,6 +71,7 @@ type Service struct {
 	scanPages, scanMillis             atomic.Int64 // what OCR has read since the start, and in what time
 	reading                           atomic.Bool  // OCR has more to read
 	preferred                         chan itemKey // what people have opened or asked for
+	claims                            pageClaims
 
 	events   ledger.SignedEvents[markEvent]
 	settling sync.Mutex // held while the index's questions are brought up to date

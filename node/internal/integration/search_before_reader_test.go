@@ -1,0 +1,83 @@
+package integration
+
+import (
+	"errors"
+	"testing"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/visibility"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// unreadScans has OCR that is paused and has read nothing. The first item has a mark on its third page, and the second an illegible page.
+func unreadScans(t *testing.T) (*scanning, *servicetest.OCR) {
+	centre := servicetest.NewCentre(t, servicetest.Waiting(0))
+	ocr := centre.UseOCR()
+	c := scanningAt(t, centre, map[string]string{
+		"目录.csv": "档号,题名,日期,保管期限\nA,章程,19900305,永久\nB,通知,19900305,永久\nC,报告,19900305,永久\n",
+		"A.txt":  servicetest.Scanned("封面", "目录", servicetest.MarkedPage),
+		"B.txt":  servicetest.Scanned("海塘", "水闸", ""),
+		"C.txt":  servicetest.Scanned("泵站"),
+	})
+	(&testCentre{c.Centre}).staffMember(t, "wang", identity.Custodian)
+	must(t, errorOf(ocr.Pause(c.staff, nil)))
+	return c, ocr
+}
+
+func TestPagesAreSearchedBeforeAReaderGetsThem(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	ways := map[string]func(c *scanning, id string) error{
+		"download": func(c *scanning, id string) error {
+			return c.Items().Get(&nodepb.GetItemsRequest{Use: c.approvedRequest(id), Ids: []string{id}}, &itemStream{ctx: c.staff})
+		},
+		"copy": func(c *scanning, id string) error {
+			req := &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: id, Use: c.approvedRequest(id), Copy: true}
+			return errorOf(c.Viewer.RecordPage(c.staff, req))
+		},
+	}
+	for way, give := range ways {
+		c, ocr := unreadScans(t)
+		if err := give(c, c.id(1)); !errors.Is(err, rpc.ErrState) {
+			t.Errorf("%s before the index knows the record: %v; want it to wait", way, err)
+		}
+
+		must(t, errorOf(ocr.IndexLists(t.Context()))) // the pages are not even counted
+		must(t, errorOf(c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: c.id(1)})))
+		wantEqual(t, "pages read for an officer's own look", ocr.Pages, 0)
+		if err := give(c, c.id(1)); !errors.Is(err, visibility.ErrWithheld) {
+			t.Errorf("%s of the marked item: %v; want it withheld", way, err)
+		}
+
+		c.Indexed(t, ocr.Service)
+		must(t, give(c, c.id(2)))
+		must(t, give(c, c.id(2)))
+		wantEqual(t, "pages read for a "+way, ocr.Pages, 6)
+	}
+}
+
+func TestPagesAreSearchedBeforeTheirItemIsOpened(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c, ocr := unreadScans(t)
+	c.Indexed(t, ocr.Service)
+	s := opening.Server{Service: c.Openings}
+	due, err := s.List(c.staff, &nodepb.ListOpeningsRequest{Ids: []string{c.id(1)}})
+	must(t, err)
+
+	marked := []*nodepb.ReviewedItem{due.GetItems()[0].GetItem()}
+	if _, err := s.Decide(c.staff, &nodepb.DecideOpeningRequest{Items: marked, Decision: "opened", Reason: "期满"}); err == nil {
+		t.Error("an item with a mark on its third page was opened")
+	}
+	withheld, err := c.Search.Withheld(t.Context(), c.rec)
+	must(t, err)
+	wantEqual(t, "it is withheld", withheld.Has(1), true)
+
+	c.open(c.id(2))
+	wantEqual(t, "the officers are warned of the illegible page", c.isWarnedOf(c.id(2), "text_unread"), true)
+	wantEqual(t, "pages read", ocr.Pages, 6)
+}
