@@ -180,7 +180,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
 		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "node/status/cadence", "registry/inspection/delivery", "registry/intake", "registry/text/typed"}, // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/intake", "registry/text/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                             // works without any node
+		"cmd/dengbei/repo":     {"registry/intake", "registry/text/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                                                    // works without any node
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/text/typed", "registry/text/locale", "chunkstore/digest", "node/durable", "registry/inspection/delivery", "registry/papers/form", "registry/inspection/fournature", "registry/intake", "registry/inspection/reading", "registry/inspection/transfer"},
 		"cmd/dengbei/clerk":   {"registry/text/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/inspection/delivery", "registry/papers/form"},
