@@ -305,6 +305,7 @@ type UnitBrowsers struct {
 	Browsers      []*UnitBrowser         `protobuf:"bytes,2,rep,name=browsers,proto3" json:"browsers,omitempty"`
 	HasHadKey     bool                   `protobuf:"varint,3,opt,name=has_had_key,json=hasHadKey,proto3" json:"has_had_key,omitempty"` // an officer's invitation has to be additional
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`                               // of the unit; empty for a natural person
+	OnlyHere      bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`    // after a restriction: this server has one that no other centre knows of yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +366,13 @@ func (x *UnitBrowsers) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *UnitBrowsers) GetOnlyHere() bool {
+	if x != nil {
+		return x.OnlyHere
+	}
+	return false
 }
 
 type UnitBrowser struct {
@@ -451,12 +459,13 @@ const file_node_nodepb_browser_proto_rawDesc = "" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\":\n" +
 	"\x14RevokeBrowserRequest\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\"\x90\x01\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"\xae\x01\n" +
 	"\fUnitBrowsers\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x128\n" +
 	"\bbrowsers\x18\x02 \x03(\v2\x1c.dengbei.node.v1.UnitBrowserR\bbrowsers\x12\x1e\n" +
 	"\vhas_had_key\x18\x03 \x01(\bR\thasHadKey\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\tR\x04name\"_\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1c\n" +
+	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"_\n" +
 	"\vUnitBrowser\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +

@@ -1476,7 +1476,8 @@ func (x *HoldRecordRequest) GetReason() string {
 type RecordHolds struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Holds         []*RecordHold          `protobuf:"bytes,2,rep,name=holds,proto3" json:"holds,omitempty"` // also those that were lifted
+	Holds         []*RecordHold          `protobuf:"bytes,2,rep,name=holds,proto3" json:"holds,omitempty"`                          // also those that were lifted
+	OnlyHere      bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"` // after a restriction: this server has one that no other centre knows of yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1523,6 +1524,13 @@ func (x *RecordHolds) GetHolds() []*RecordHold {
 		return x.Holds
 	}
 	return nil
+}
+
+func (x *RecordHolds) GetOnlyHere() bool {
+	if x != nil {
+		return x.OnlyHere
+	}
+	return false
 }
 
 type RecordHold struct {
@@ -1784,10 +1792,11 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x0elast_at_millis\x18\x04 \x01(\x03R\flastAtMillis\"C\n" +
 	"\x11HoldRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"X\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"v\n" +
 	"\vRecordHolds\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x121\n" +
-	"\x05holds\x18\x02 \x03(\v2\x1b.dengbei.node.v1.RecordHoldR\x05holds\"\x92\x02\n" +
+	"\x05holds\x18\x02 \x03(\v2\x1b.dengbei.node.v1.RecordHoldR\x05holds\x12\x1c\n" +
+	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"\x92\x02\n" +
 	"\n" +
 	"RecordHold\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12$\n" +

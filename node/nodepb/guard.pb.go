@@ -178,6 +178,7 @@ type GuardsReply struct {
 	Orders        []*WaitingOrders       `protobuf:"bytes,3,rep,name=orders,proto3" json:"orders,omitempty"`
 	Backups       []*BackupHour          `protobuf:"bytes,4,rep,name=backups,proto3" json:"backups,omitempty"`                           // of the last 60 days, if one centre was asked for
 	AuditLogAt    []string               `protobuf:"bytes,5,rep,name=audit_log_at,json=auditLogAt,proto3" json:"audit_log_at,omitempty"` // likewise: the centres that keep a copy of its audit log
+	OnlyHere      bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`      // after a restriction: this server has one that no other centre knows of yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +246,13 @@ func (x *GuardsReply) GetAuditLogAt() []string {
 		return x.AuditLogAt
 	}
 	return nil
+}
+
+func (x *GuardsReply) GetOnlyHere() bool {
+	if x != nil {
+		return x.OnlyHere
+	}
+	return false
 }
 
 type CentreGuard struct {
@@ -709,14 +717,15 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"\x05agree\x18\x02 \x01(\bR\x05agree\"C\n" +
 	"\x13RevertCentreRequest\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x14\n" +
-	"\x05since\x18\x02 \x01(\tR\x05since\"\x94\x02\n" +
+	"\x05since\x18\x02 \x01(\tR\x05since\"\xb2\x02\n" +
 	"\vGuardsReply\x126\n" +
 	"\acentres\x18\x01 \x03(\v2\x1c.dengbei.node.v1.CentreGuardR\acentres\x12<\n" +
 	"\brequests\x18\x02 \x03(\v2 .dengbei.node.v1.DeletionRequestR\brequests\x126\n" +
 	"\x06orders\x18\x03 \x03(\v2\x1e.dengbei.node.v1.WaitingOrdersR\x06orders\x125\n" +
 	"\abackups\x18\x04 \x03(\v2\x1b.dengbei.node.v1.BackupHourR\abackups\x12 \n" +
 	"\faudit_log_at\x18\x05 \x03(\tR\n" +
-	"auditLogAt\"\x96\x02\n" +
+	"auditLogAt\x12\x1c\n" +
+	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"\x96\x02\n" +
 	"\vCentreGuard\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x1a\n" +

@@ -453,6 +453,7 @@ type OpeningDecided struct {
 	Items         uint32                 `protobuf:"varint,1,opt,name=items,proto3" json:"items,omitempty"`
 	Pending       bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"` // Withdraw only: it holds at this node, and is registered when there is a quorum
 	Uses          *UsesOfClosed          `protobuf:"bytes,81,opt,name=uses,proto3" json:"uses,omitempty"`
+	OnlyHere      bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"` // after a restriction: this server has one that no other centre knows of yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,6 +507,13 @@ func (x *OpeningDecided) GetUses() *UsesOfClosed {
 		return x.Uses
 	}
 	return nil
+}
+
+func (x *OpeningDecided) GetOnlyHere() bool {
+	if x != nil {
+		return x.OnlyHere
+	}
+	return false
 }
 
 type PublishCatalogueRequest struct {
@@ -601,11 +609,12 @@ const file_node_nodepb_opening_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"B\n" +
 	"\x16WithdrawOpeningRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"s\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x91\x01\n" +
 	"\x0eOpeningDecided\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\rR\x05items\x12\x18\n" +
 	"\apending\x18P \x01(\bR\apending\x121\n" +
-	"\x04uses\x18Q \x01(\v2\x1d.dengbei.node.v1.UsesOfClosedR\x04uses\"E\n" +
+	"\x04uses\x18Q \x01(\v2\x1d.dengbei.node.v1.UsesOfClosedR\x04uses\x12\x1c\n" +
+	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"E\n" +
 	"\x17PublishCatalogueRequest\x12\x16\n" +
 	"\x06fields\x18\x01 \x03(\tR\x06fields\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang2\x9d\x03\n" +

@@ -245,6 +245,7 @@ type RecordPurge struct {
 	Spared                 bool                   `protobuf:"varint,244,opt,name=spared,proto3" json:"spared,omitempty"`                                         // it has scans of such other items, and stays blocked until these have come in again
 	NamedLater             bool                   `protobuf:"varint,245,opt,name=named_later,json=namedLater,proto3" json:"named_later,omitempty"`               // more was named after the order, which the confirmations of centres do not cover
 	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                       // it counts at this node, and the registry does not have it yet
+	OnlyHere               bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`                     // after a restriction: this server has one that no other centre knows of yet
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -492,6 +493,13 @@ func (x *RecordPurge) GetNamedLater() bool {
 func (x *RecordPurge) GetPending() bool {
 	if x != nil {
 		return x.Pending
+	}
+	return false
+}
+
+func (x *RecordPurge) GetOnlyHere() bool {
+	if x != nil {
+		return x.OnlyHere
 	}
 	return false
 }
@@ -795,7 +803,8 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x18\n" +
-	"\apreview\x18\x03 \x01(\bR\apreview\"\xfb\t\n" +
+	"\apreview\x18\x03 \x01(\bR\apreview\"\x99\n" +
+	"\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -835,7 +844,8 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x06spared\x18\xf4\x01 \x01(\bR\x06spared\x12 \n" +
 	"\vnamed_later\x18\xf5\x01 \x01(\bR\n" +
 	"namedLater\x12\x19\n" +
-	"\apending\x18\x9a\x03 \x01(\bR\apending\"~\n" +
+	"\apending\x18\x9a\x03 \x01(\bR\apending\x12\x1c\n" +
+	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"~\n" +
 	"\tStaffWork\x12\x1c\n" +
 	"\tcorrected\x18\x01 \x01(\rR\tcorrected\x12\x1c\n" +
 	"\tappraised\x18\x02 \x01(\rR\tappraised\x12\x14\n" +

@@ -140,20 +140,21 @@ func (x *ReleaseNodeRequest) GetRollback() string {
 }
 
 type RollbackReply struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	Id                string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // empty = the node is not restricted
-	DetectedAtMillis  int64                  `protobuf:"varint,2,opt,name=detected_at_millis,json=detectedAtMillis,proto3" json:"detected_at_millis,omitempty"`
-	Complete          bool                   `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"`                                               // the lists come from a copy of the audit log that matches the registry's head
-	Receipts          []*LostEntry           `protobuf:"bytes,4,rep,name=receipts,proto3" json:"receipts,omitempty"`                                                // for submissions that are neither here nor registered
-	Changes           []*LostEntry           `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`                                                  // that officers and registrants made after the copy was taken
-	PutBack           *PutBackServer         `protobuf:"bytes,6,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"`                                   // set if the registry was put back too; no release ends that
-	Unconfirmed       bool                   `protobuf:"varint,7,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                                         // it gives nothing out until a member answers, or an officer rules a rollback out
-	Diverged          bool                   `protobuf:"varint,8,opt,name=diverged,proto3" json:"diverged,omitempty"`                                               // it gives nothing out until its registry is rebuilt
-	Unwitnessed       bool                   `protobuf:"varint,9,opt,name=unwitnessed,proto3" json:"unwitnessed,omitempty"`                                         // it is unconfirmed, and only an officer can end that: it may have run with no member in reach
-	SeenLaterBy       string                 `protobuf:"bytes,10,opt,name=seen_later_by,json=seenLaterBy,proto3" json:"seen_later_by,omitempty"`                    // a member that has seen it run later than its disk shows
-	AbsentSinceMillis int64                  `protobuf:"varint,11,opt,name=absent_since_millis,json=absentSinceMillis,proto3" json:"absent_since_millis,omitempty"` // when a member last answered, if only the length of that absence makes it unwitnessed
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Id                  string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // empty = the node is not restricted
+	DetectedAtMillis    int64                  `protobuf:"varint,2,opt,name=detected_at_millis,json=detectedAtMillis,proto3" json:"detected_at_millis,omitempty"`
+	Complete            bool                   `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"`                                                     // the lists come from a copy of the audit log that matches the registry's head
+	Receipts            []*LostEntry           `protobuf:"bytes,4,rep,name=receipts,proto3" json:"receipts,omitempty"`                                                      // for submissions that are neither here nor registered
+	Changes             []*LostEntry           `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`                                                        // that officers and registrants made after the copy was taken
+	PutBack             *PutBackServer         `protobuf:"bytes,6,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"`                                         // set if the registry was put back too; no release ends that
+	Unconfirmed         bool                   `protobuf:"varint,7,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                                               // it gives nothing out until a member answers, or an officer rules a rollback out
+	Diverged            bool                   `protobuf:"varint,8,opt,name=diverged,proto3" json:"diverged,omitempty"`                                                     // it gives nothing out until its registry is rebuilt
+	Unwitnessed         bool                   `protobuf:"varint,9,opt,name=unwitnessed,proto3" json:"unwitnessed,omitempty"`                                               // it is unconfirmed, and only an officer can end that: it may have run with no member in reach
+	SeenLaterBy         string                 `protobuf:"bytes,10,opt,name=seen_later_by,json=seenLaterBy,proto3" json:"seen_later_by,omitempty"`                          // a member that has seen it run later than its disk shows
+	AbsentSinceMillis   int64                  `protobuf:"varint,11,opt,name=absent_since_millis,json=absentSinceMillis,proto3" json:"absent_since_millis,omitempty"`       // when a member last answered, if only the length of that absence makes it unwitnessed
+	ContradictedByPaper bool                   `protobuf:"varint,20,opt,name=contradicted_by_paper,json=contradictedByPaper,proto3" json:"contradicted_by_paper,omitempty"` // a validly signed certificate contradicts its registry
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *RollbackReply) Reset() {
@@ -261,6 +262,13 @@ func (x *RollbackReply) GetAbsentSinceMillis() int64 {
 		return x.AbsentSinceMillis
 	}
 	return 0
+}
+
+func (x *RollbackReply) GetContradictedByPaper() bool {
+	if x != nil {
+		return x.ContradictedByPaper
+	}
+	return false
 }
 
 // PutBackServer is what only a server has that was stopped because its registry is not the network's. An entry's actor is the unit.
@@ -449,7 +457,7 @@ const file_node_nodepb_rollback_proto_rawDesc = "" +
 	"\x0fRollbackRequest\"\x18\n" +
 	"\x16RuleOutRollbackRequest\"0\n" +
 	"\x12ReleaseNodeRequest\x12\x1a\n" +
-	"\brollback\x18\x01 \x01(\tR\brollback\"\xc6\x03\n" +
+	"\brollback\x18\x01 \x01(\tR\brollback\"\xfa\x03\n" +
 	"\rRollbackReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
 	"\x12detected_at_millis\x18\x02 \x01(\x03R\x10detectedAtMillis\x12\x1a\n" +
@@ -462,7 +470,8 @@ const file_node_nodepb_rollback_proto_rawDesc = "" +
 	"\vunwitnessed\x18\t \x01(\bR\vunwitnessed\x12\"\n" +
 	"\rseen_later_by\x18\n" +
 	" \x01(\tR\vseenLaterBy\x12.\n" +
-	"\x13absent_since_millis\x18\v \x01(\x03R\x11absentSinceMillis\"\xbb\x02\n" +
+	"\x13absent_since_millis\x18\v \x01(\x03R\x11absentSinceMillis\x122\n" +
+	"\x15contradicted_by_paper\x18\x14 \x01(\bR\x13contradictedByPaper\"\xbb\x02\n" +
 	"\rPutBackServer\x12\x18\n" +
 	"\awitness\x18\x01 \x01(\tR\awitness\x12,\n" +
 	"\x12detected_at_millis\x18\x02 \x01(\x03R\x10detectedAtMillis\x12\x1a\n" +

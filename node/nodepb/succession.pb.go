@@ -26,7 +26,7 @@ const (
 type AssignRecordsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Unit          string                 `protobuf:"bytes,1,opt,name=unit,proto3" json:"unit,omitempty"`                                      // that has ended
-	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`                                          // a successor, or the unit itself to take an assignment back
+	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`                                          // a successor, any unit of the centre if there is none, or the unit itself to take an assignment back
 	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                      // corrects an assignment to this unit; empty = the records that are not assigned yet
 	Numbers       []string               `protobuf:"bytes,4,rep,name=numbers,proto3" json:"numbers,omitempty"`                                // each with its versions and conversions; empty = all
 	TradeSecrets  bool                   `protobuf:"varint,5,opt,name=trade_secrets,json=tradeSecrets,proto3" json:"trade_secrets,omitempty"` // moves nothing: opens the trade secrets in what was assigned to the successor before

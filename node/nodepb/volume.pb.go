@@ -553,7 +553,7 @@ const file_node_nodepb_volume_proto_rawDesc = "" +
 	"\x06volume\x18\x03 \x01(\tR\x06volume\x12\x1b\n" +
 	"\tmoving_to\x18\x04 \x01(\tR\bmovingTo\x12\x1c\n" +
 	"\trefilling\x18\x05 \x01(\bR\trefilling\x12\x18\n" +
-	"\afailure\x18\x06 \x01(\tR\afailure2\xad\x04\n" +
+	"\afailure\x18\x06 \x01(\tR\afailure2\xf2\x04\n" +
 	"\aVolumes\x12`\n" +
 	"\x04List\x12#.dengbei.node.v1.ListVolumesRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x14\u0083\x1c\r\n" +
 	"\x06\x06\a\t\x03\x04\v\x12\x01\x02\x18\x01\x90\x02\x01\x12\x9b\x01\n" +
@@ -564,9 +564,10 @@ const file_node_nodepb_volume_proto_rawDesc = "" +
 	"\x01\x03\x18\x03\"\x04name\x12d\n" +
 	"\x04Move\x12&.dengbei.node.v1.MoveRepositoryRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x15\u0083\x1c\x11\n" +
 	"\x01\x03\x18\x03\"\n" +
-	"repository\x12^\n" +
-	"\x06GiveUp\x12$.dengbei.node.v1.GiveUpVolumeRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x0f\u0083\x1c\v\n" +
-	"\x01\x03\x18\x03\"\x04nameB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"repository\x12\xa2\x01\n" +
+	"\x06GiveUp\x12$.dengbei.node.v1.GiveUpVolumeRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"S\u0083\x1cO\n" +
+	"\x01\x03\x18\x03\"\x04name2B\n" +
+	"\x02\x04\a\x10\x00\x1a\x04name\"\vaccept_loss2'if it may have the only copy of recordsB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_volume_proto_rawDescOnce sync.Once

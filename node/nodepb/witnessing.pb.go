@@ -617,8 +617,9 @@ type WitnessState struct {
 	PutBack         bool                   `protobuf:"varint,2,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"`                         // it has stopped for that reason
 	RegisteredAlone bool                   `protobuf:"varint,3,opt,name=registered_alone,json=registeredAlone,proto3" json:"registered_alone,omitempty"` // and has records that the network lacks
 	Heartbeat       *Heartbeat             `protobuf:"bytes,4,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
-	ClockMillis     int64                  `protobuf:"varint,5,opt,name=clock_millis,json=clockMillis,proto3" json:"clock_millis,omitempty"` // what its clock shows
-	BuildLevel      uint32                 `protobuf:"varint,6,opt,name=build_level,json=buildLevel,proto3" json:"build_level,omitempty"`    // of its program; release 0.6 sends none
+	ClockMillis     int64                  `protobuf:"varint,5,opt,name=clock_millis,json=clockMillis,proto3" json:"clock_millis,omitempty"`       // what its clock shows
+	BuildLevel      uint32                 `protobuf:"varint,6,opt,name=build_level,json=buildLevel,proto3" json:"build_level,omitempty"`          // of its program; release 0.6 sends none
+	RunningMillis   int64                  `protobuf:"varint,7,opt,name=running_millis,json=runningMillis,proto3" json:"running_millis,omitempty"` // since its start or resume
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -691,6 +692,13 @@ func (x *WitnessState) GetClockMillis() int64 {
 func (x *WitnessState) GetBuildLevel() uint32 {
 	if x != nil {
 		return x.BuildLevel
+	}
+	return 0
+}
+
+func (x *WitnessState) GetRunningMillis() int64 {
+	if x != nil {
+		return x.RunningMillis
 	}
 	return 0
 }
@@ -947,7 +955,7 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x11forked_checkpoint\x18\x06 \x01(\fR\x10forkedCheckpoint\x127\n" +
 	"\awitness\x18\a \x01(\v2\x1d.dengbei.node.v1.WitnessStateR\awitness\x128\n" +
 	"\theartbeat\x18\b \x01(\v2\x1a.dengbei.node.v1.HeartbeatR\theartbeat\x12\x18\n" +
-	"\awatched\x18\t \x01(\bR\awatched\"\xf5\x01\n" +
+	"\awatched\x18\t \x01(\bR\awatched\"\x9c\x02\n" +
 	"\fWitnessState\x12!\n" +
 	"\fpeer_address\x18\x01 \x01(\tR\vpeerAddress\x12\x19\n" +
 	"\bput_back\x18\x02 \x01(\bR\aputBack\x12)\n" +
@@ -955,7 +963,8 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\theartbeat\x18\x04 \x01(\v2\x1a.dengbei.node.v1.HeartbeatR\theartbeat\x12!\n" +
 	"\fclock_millis\x18\x05 \x01(\x03R\vclockMillis\x12\x1f\n" +
 	"\vbuild_level\x18\x06 \x01(\rR\n" +
-	"buildLevel\"\xb4\x01\n" +
+	"buildLevel\x12%\n" +
+	"\x0erunning_millis\x18\a \x01(\x03R\rrunningMillis\"\xb4\x01\n" +
 	"\x17ExchangeEvidenceRequest\x12;\n" +
 	"\bevidence\x18\x01 \x01(\v2\x1f.dengbei.node.v1.ServerEvidenceR\bevidence\x12\x14\n" +
 	"\x05nonce\x18\x02 \x01(\fR\x05nonce\x12F\n" +
