@@ -186,3 +186,40 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 		t.Error("the form does not say why the unit has not signed")
 	}
 }
+
+func TestRecordsOfAUnitThatEndedWithoutASuccessorAreAssigned(t *testing.T) {
+	t.Parallel()
+	const ended, next, gone = "330000/unit", "330000/next", "330000/gone"
+	c := newTestCentre(t)
+	registrar, registrants := c.Caller(t, "registrar", identity.Registrar), units.RegistrantsServer{Service: c.services.Units}
+	change := func(id, change string) {
+		t.Helper()
+		req := &nodepb.ChangeUnitRequest{Id: id, Change: change}
+		if change == registry.UnitEntered {
+			req.Name = &id
+		}
+		if _, err := registrants.Change(registrar, req); err != nil {
+			t.Fatal(err)
+		}
+	}
+	assign := func(to string) error {
+		c.Catalogued(t)
+		_, err := succession.SuccessionsServer{Service: c.services.Successions}.Assign(registrar, &nodepb.AssignRecordsRequest{Unit: ended, To: to})
+		return err
+	}
+	rec := c.RegisteredRecords(t, "文书")[0]
+	change(next, registry.UnitEntered)
+	change(gone, registry.UnitEntered)
+	change(gone, registry.UnitEnded)
+
+	if err := assign(next); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("before the unit has ended: %v; want ErrState", err)
+	}
+	change(ended, registry.UnitEnded)
+	if err := assign(gone); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("to a unit that has ended: %v; want ErrState", err)
+	}
+	if err := assign(next); err != nil || registry.CurrentUnit(c.current(t, rec)) != next {
+		t.Errorf("%v, and %s keeps the record; want %s", err, registry.CurrentUnit(c.current(t, rec)), next)
+	}
+}

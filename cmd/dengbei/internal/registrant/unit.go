@@ -277,7 +277,8 @@ func registrantEndCommand(a *cli.App) *cobra.Command {
 		Use:   "end CODE/SHORT-NAME [--successor CODE/SHORT-NAME]…",
 		Short: "say that a unit is no more: dissolved, merged into another or split into several",
 		Long: `End a unit's entry. It hands nothing in any more, and its records stay what they are. Its successors, which have to be in the register,
-may amend them from then on. "dengbei registrant assign" gives them the records; without a successor, see "dengbei record transfer open".`,
+may amend them from then on. "dengbei registrant assign" gives them the records. Without a successor it gives them to any other unit of
+the centre, and "dengbei record transfer open" to the archive.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := e.request(cmd, args[0], registry.UnitEnded)

@@ -134,9 +134,7 @@ func showUnit(r *Request) error {
 	}
 	r.page.Title, r.page.Actions = unitName(e), actions("units/correct", "units/rename", "units/code-rule", "units/end")
 	if u.GetUntilMillis() != 0 && r.KnownDivisions().CentreOf(u.GetAuthority()) == r.Me.GetCode() {
-		if r.page.Actions = r.links(u.GetId(), "transfers/open"); len(u.GetSuccessors()) > 0 {
-			r.page.Actions = r.links(u.GetId(), "units/assign", "units/secrets", "transfers/open")
-		}
+		r.page.Actions = r.links(u.GetId(), "units/assign", "units/secrets", "transfers/open")
 	}
 	if r.isUnit() {
 		r.page.Menu, r.page.Back, r.page.Actions = "menu.unit", "", r.links("", "unit/report")

@@ -134,10 +134,29 @@ func (s *Service) checkSuccessor(ctx context.Context, unit, to string) error {
 		return err
 	}
 	successors, err := s.Successors(unit)
-	if err == nil && to != unit && !slices.Contains(successors, to) {
-		err = message.New("assignment.no_successor", "name", unit).Wrap(rpc.ErrState)
+	if err != nil || to == unit || slices.Contains(successors, to) {
+		return err
 	}
-	return err
+
+	refusal := message.New("assignment.no_successor", "name", unit).Wrap(rpc.ErrState)
+	if len(successors) > 0 {
+		return refusal
+	}
+
+	// One officer ends a unit without a successor. That must not keep two from naming one later.
+	ended, err := s.c.Ledger.State().Unit(unit)
+	if err != nil {
+		return err
+	}
+	next, err := s.c.Ledger.State().Unit(to)
+	if err != nil {
+		return err
+	}
+	isOwn := s.c.Ledger.State().CentreOf(next.GetAuthority()) == s.c.Node.Centre
+	if ended.GetUntilMillis() == 0 || next.GetUntilMillis() != 0 || !isOwn {
+		return refusal
+	}
+	return nil
 }
 
 // toAssign returns the positions of the records that an assignment changes, in order.
