@@ -228,6 +228,25 @@ func TestNobodyFinishesAReviewedMethodAlone(t *testing.T) {
 	}
 }
 
+func TestOnlyGivingUpALastCopyNeedsASecondOfficer(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	c.staffSmall(t)
+	var calls atomic.Int32
+	cfg := c.dualControlConfig()
+	cfg.Checks = nil
+	c.dualControl = dualcontrol.New(cfg)
+	her, _ := c.serveTwo(t, c.guard(), func(s grpc.ServiceRegistrar) { c.registerServices(counted{s, &calls}) })
+
+	_, err := her.Volumes.GiveUp(t.Context(), &nodepb.GiveUpVolumeRequest{Name: "disk2", AcceptLoss: true})
+	if waitingID(t, err); calls.Load() != 0 {
+		t.Error("one operator has accepted a loss")
+	}
+	if _, err := her.Volumes.GiveUp(t.Context(), &nodepb.GiveUpVolumeRequest{Name: "disk2"}); err != nil || calls.Load() != 1 {
+		t.Errorf("without accepting a loss: %v after %d calls; want it done at once", err, calls.Load())
+	}
+}
+
 // secondStep tries to finish a procedure as one person, and reports whether it is finished then.
 type secondStep func(*rpc.Client) (done bool, err error)
 

@@ -58,7 +58,7 @@ unmounted and taken out of the configuration. The data directory is the volume "
 	}, func(ctx context.Context, c nodepb.VolumesClient, args []string) (*nodepb.VolumesReply, error) {
 		return c.GiveUp(ctx, &nodepb.GiveUpVolumeRequest{Name: args[0], AcceptLoss: acceptLoss})
 	})
-	giveUp.Flags().BoolVar(&acceptLoss, "accept-loss", false, "even if no other centre has the newest records")
+	giveUp.Flags().BoolVar(&acceptLoss, "accept-loss", false, "even if no other centre has the newest records; needs a second officer")
 	cmd := &cobra.Command{Use: "volume", Short: "the disks and object stores on which repositories lie (存储卷)"}
 	cmd.AddCommand(list, add, drain, move, giveUp)
 	return cmd

@@ -101,6 +101,9 @@ func (s *Service) isRestricted(c rpc.Call, now time.Time) bool {
 	if req, ok := c.Request.(*nodepb.ProposeUnitAgreementRequest); ok { // under a rule of retention, versions are deleted without an appraisal
 		return req.GetRetention() != nil
 	}
+	if req, ok := c.Request.(*nodepb.GiveUpVolumeRequest); ok {
+		return req.GetAcceptLoss()
+	}
 	return slices.Contains(restricted, c.Method)
 }
 

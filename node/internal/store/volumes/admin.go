@@ -170,21 +170,30 @@ func (s *Service) Move(ctx context.Context, id, name string) error {
 	})
 }
 
+// missingVolume returns a volume that is unreachable, and whose place another can take.
+func (s *Set) missingVolume(name string) (*volume, error) {
+	v, err := s.addedVolume(name)
+	if err != nil {
+		return nil, err
+	}
+	if v.verify() == nil {
+		return nil, fmt.Errorf("volume %s is there: drain it instead: %w", name, rpc.ErrState)
+	}
+	if !s.othersAccept(name) {
+		return nil, errNoOtherVolume
+	}
+	return v, nil
+}
+
 // GiveUp declares an unreachable volume lost: its repositories are made anew on the others, and fetched from other centres. Unless
 // acceptLoss is set, it refuses while the volume has records that lie nowhere else.
 func (s *Service) GiveUp(name string, acceptLoss bool) error {
 	s.admin.Lock()
 	defer s.admin.Unlock()
 	set := s.set
-	v, err := set.addedVolume(name)
+	v, err := set.missingVolume(name)
 	if err != nil {
 		return err
-	}
-	if v.verify() == nil {
-		return fmt.Errorf("volume %s is there: drain it instead: %w", name, rpc.ErrState)
-	}
-	if !set.othersAccept(name) {
-		return errNoOtherVolume
 	}
 
 	for id, e := range set.state.Load().Repositories { // nothing comes to an unreachable volume meanwhile
@@ -192,7 +201,7 @@ func (s *Service) GiveUp(name string, acceptLoss bool) error {
 			continue
 		}
 		if err := s.contents.Replaceable(v.ctx, id); err != nil {
-			return fmt.Errorf("%w: get the volume back, or use --accept-loss: %w", err, rpc.ErrState)
+			return fmt.Errorf("%w: get the volume back, or use --accept-loss with a second officer: %w", err, rpc.ErrState)
 		}
 	}
 

@@ -66,10 +66,16 @@ func (s *Service) addable(ctx context.Context, req *nodepb.AddVolumeRequest) (c 
 
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
-	return call.Checks{nodepb.Volumes_Add_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AddVolumeRequest) error {
-		_, err := s.addable(ctx, req)
-		return err
-	})}
+	return call.Checks{
+		nodepb.Volumes_Add_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AddVolumeRequest) error {
+			_, err := s.addable(ctx, req)
+			return err
+		}),
+		nodepb.Volumes_GiveUp_FullMethodName: call.CheckOf(func(_ context.Context, req *nodepb.GiveUpVolumeRequest) error {
+			_, err := s.set.missingVolume(req.GetName())
+			return err
+		}),
+	}
 }
 
 // Drain implements [nodepb.VolumesServer].
