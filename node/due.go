@@ -40,7 +40,8 @@ func (n *Node) reminders(ctx context.Context, req *nodepb.DueRequest) ([]*nodepb
 			return nil, nil
 		}
 		if withheld := n.services.Rollbacks.Due(); len(withheld) > 0 && !n.isClosed() {
-			return slices.Concat(withheld, n.dualControl.Due(ctx, time.Now()), n.orFailure(n.services.Decisions.Due()), n.orFailure(n.base.Outbox.Due())), nil
+			return slices.Concat(withheld, n.dualControl.Due(ctx, time.Now()), n.orFailure(n.services.Decisions.Due()), n.orFailure(n.base.Outbox.Due()),
+				n.services.Witnessing.DueOnlyHere()), nil
 		}
 		return n.orFailure(n.dualControl.Due(ctx, time.Now()), err), nil
 	}
@@ -87,7 +88,7 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 	items := slices.Concat(sv.Ingest.DueSubmissions(ctx), n.orFailure(sv.Preservation.DueSuspects(ctx)), sv.Superior.Due(ctx),
 		n.dualControl.Due(ctx, now), n.orFailure(sv.Purge.Due(ctx)), n.orFailure(sv.Retrieval.DueApproved(ctx, now)), sv.Offline.Due())
 	items = slices.Concat(items, n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Search.Due(ctx)), sv.Imports.Due(), n.orFailure(sv.Decisions.Due()),
-		sv.Readiness.Due(ctx), n.orFailure(sv.Loss.Due()), n.orFailure(n.base.Outbox.Due()), n.orFailure(sv.Successors.Due()))
+		sv.Readiness.Due(ctx), n.orFailure(sv.Loss.Due()), n.orFailure(n.base.Outbox.Due()), n.orFailure(sv.Successors.Due()), sv.Witnessing.DueOnlyHere())
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Units.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		return sv.Transfers.DueTerms(ctx, now, horizon)

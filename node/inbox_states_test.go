@@ -69,6 +69,10 @@ func waitingStates() map[string]func(*testing.T, *office) {
 				o.waits(kind, staff, "某单位")
 			}
 		},
+		"only_here": func(_ *testing.T, o *office) {
+			o.injected = []*nodepb.DueItem{{Kind: "only_here", Subject: "330000", SinceMillis: 1}}
+			o.waits("only_here", staff, "尚未告知其他中心")
+		},
 		"successor": func(t *testing.T, o *office) {
 			r := account.Replacement{By: "registrar", Replaced: "leaver", Successor: "next", At: time.Now()}
 			o.add(account.Assignment{Name: r.Replaced, Role: identity.Custodian}, r.At)

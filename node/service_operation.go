@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/host/programs"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/account"
@@ -152,7 +153,9 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 			n.publishChange(c)
 		}
 		if err == nil && declaration.Has(c.Method, nodepb.MethodRule_RESTRICTS) {
-			n.services.Witnessing.LeaveProof()
+			if n.services.Witnessing.NoteRestriction() {
+				witnessing.MarkOnlyHere(reply)
+			}
 		}
 		n.metrics.Call(c.Method, err, time.Since(began))
 		return err

@@ -114,14 +114,16 @@ func TestServerThatRanAloneAsksAnOfficerAfterItsStart(t *testing.T) {
 }
 
 // ageContact makes a stopped server's last contact a day older, by the clocks that are named.
-func (c *liveCentre) ageContact(clocks string) {
+func (c *liveCentre) ageContact(clocks string) { c.ageContactBy(clocks, 24*time.Hour) }
+
+func (c *liveCentre) ageContactBy(clocks string, age time.Duration) {
 	c.t.Helper()
 	file := datadir.WatchedFile[json.RawMessage]{Path: datadir.Positions.Path(c.cfg)}
 	stored, err := file.Load()
 	fixture.Must(c.t, err)
 
-	dayAgo := time.Now().Add(-24 * time.Hour).UnixMilli()
-	aged := regexp.MustCompile(`("(?:`+clocks+`)_millis": ?)\d+`).ReplaceAll(stored, fmt.Appendf(nil, "${1}%d", dayAgo))
+	then := time.Now().Add(-age).UnixMilli()
+	aged := regexp.MustCompile(`("(?:`+clocks+`)_millis": ?)\d+`).ReplaceAll(stored, fmt.Appendf(nil, "${1}%d", then))
 	fixture.Must(c.t, file.Save(aged))
 }
 

@@ -113,7 +113,11 @@ func jobNotice(v *visit) string {
 	}
 	for outcome, key := range map[string]string{"done": "notice.done", "waits": "notice.waits", "collect": "notice.collect", "prepared": "notice.prepared"} {
 		if title := "job." + v.r.URL.Query().Get(outcome); v.l.has(title) {
-			return v.l.text(key, v.l.text(title))
+			notice := v.l.text(key, v.l.text(title))
+			if v.r.URL.Query().Has(routine.OnlyHere) {
+				notice += " " + v.l.text("notice.only_here")
+			}
+			return notice
 		}
 	}
 	return ""

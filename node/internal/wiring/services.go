@@ -281,7 +281,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Verifications = verification.New(verification.Config{
 		Node: c.Config, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos,
 		Catalogue: s.Catalogue, Files: s.FileLists, Lists: s.Lists, Asks: s.asks, Info: s.Info, Records: s.Records, Losses: p.Losses,
-		AwaitCorroborated: s.Corroboration.Await,
+		AwaitCorroborated: s.Corroboration.Await, Contradicted: func() { s.Witnessing.HeedOtherPaper() },
 	})
 	s.Successions = succession.New(succession.Config{
 		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Catalogue: s.Catalogue, Records: s.Records,

@@ -59,6 +59,8 @@ type rollbackView struct {
 	Unwitnessed bool   `json:"unwitnessed,omitempty"` // only --rule-out ends the wait
 	SeenLaterBy string `json:"seen_later_by,omitempty"`
 	AbsentSince string `json:"absent_since,omitempty"`
+
+	ContradictedByPaper bool `json:"contradicted_by_paper,omitempty"`
 }
 
 type putBackView struct {
@@ -118,6 +120,9 @@ func (v rollbackView) printWithholding(w io.Writer) {
 		if v.SeenLaterBy != "" {
 			fmt.Fprintf(w, "中心 %s 见过本服务器更晚的状态，它很可能被回滚过 that centre has seen this server run later, so it was probably put back\n", term.Safe(v.SeenLaterBy))
 		}
+		if v.ContradictedByPaper {
+			fmt.Fprintln(w, "有签名有效的证书与登记簿不符，查明来历之前不要确认 a validly signed certificate contradicts the registry: find out where it comes from before you confirm")
+		}
 		if v.AbsentSince != "" {
 			fmt.Fprintf(w, "与其他中心最后一次联系 last contact with another centre: %s\n", v.AbsentSince)
 		}
@@ -134,6 +139,7 @@ func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 	v := rollbackView{Restricted: restricted, ID: r.GetId(), Complete: r.GetComplete(), Receipts: lostEntryViews(r.GetReceipts()), Changes: lostEntryViews(r.GetChanges())}
 	v.Unconfirmed, v.Diverged = r.GetUnconfirmed(), r.GetDiverged()
 	v.Unwitnessed, v.SeenLaterBy = r.GetUnwitnessed(), r.GetSeenLaterBy()
+	v.ContradictedByPaper = r.GetContradictedByPaper()
 	if r.GetAbsentSinceMillis() != 0 {
 		v.AbsentSince = term.Instant(r.GetAbsentSinceMillis())
 	}

@@ -70,6 +70,7 @@ func openingListCommand(a *cli.App) *cobra.Command {
 }
 
 func printDecided(a *cli.App, r *nodepb.OpeningDecided) error {
+	a.WarnIfOnlyHere(r)
 	uses := closedUsesOf(r.GetUses())
 	return a.Print(struct {
 		Items   uint32 `json:"items"`

@@ -431,6 +431,7 @@ NUMBER may be the ID of one item. The hold counts for its earlier and later vers
 			if err != nil {
 				return err
 			}
+			a.WarnIfOnlyHere(r)
 			v := holdsView{Number: r.GetNumber()}
 			for _, h := range r.GetHolds() {
 				v.Holds = append(v.Holds, holdView{h.GetCentre(), term.Instant(h.GetHeldAtMillis()), h.GetBy(), h.GetReason(), h.GetLiftingBy(),

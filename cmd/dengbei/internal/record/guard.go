@@ -155,6 +155,7 @@ Its other deletion orders wait at the holders, whose officers can stop them.`,
 			if err != nil {
 				return err
 			}
+			a.WarnIfOnlyHere(reply)
 			v := guardsOf(reply)
 			return a.Print(v, v.text)
 		})

@@ -243,6 +243,7 @@ func withBlockReason(a *cli.App, cmd *cobra.Command, call func(context.Context, 
 			return err
 		}
 		p, err := call(ctx, c, &nodepb.BlockRecordRequest{Number: number, Reason: reason, Items: items})
+		a.WarnIfOnlyHere(p)
 		return printPurge(a, p, err)
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "`REASON` (required); it is kept, so do not quote the record")

@@ -117,7 +117,7 @@ func guardStep(r *Request, take func(context.Context, *nodepb.GuardRequest, ...g
 	if _, err := r.guarded(); err != nil || !r.form().Accepted() {
 		return err
 	}
-	return r.done(failure(take(r.Ctx, &nodepb.GuardRequest{Centre: r.id()})))
+	return r.restricted(take(r.Ctx, &nodepb.GuardRequest{Centre: r.id()}))
 }
 
 // deletionRequest shows the request that the page is about. Its ID covers all that is deleted.

@@ -150,6 +150,7 @@ func withdrawOpenings(r *Request) error {
 	} else if err == nil {
 		r.result(look, r.Text("openings.withdrawn", reply.GetItems()), r.Text("lead.openings/withdraw")).Actions = r.links("", "openings/publish")
 	}
+	r.tellIfOnlyHere(reply)
 	r.showClosedUses(reply.GetUses())
 	return err
 }

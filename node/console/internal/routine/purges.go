@@ -37,6 +37,7 @@ func blockRecord(r *Request) error {
 	}
 	r.page.Back = href("records/purge-progress", r.id())
 	p, err := r.Purges.Block(r.Ctx, req)
+	defer r.tellIfOnlyHere(p)
 	if p.GetPending() { // no colleague can approve it yet
 		return r.done(err)
 	}

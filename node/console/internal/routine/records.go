@@ -122,6 +122,7 @@ func withHoldReason(r *Request, do func(reason string) error) error {
 func holdRecord(r *Request) error {
 	return withHoldReason(r, func(reason string) error {
 		holds, err := r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})
+		defer r.tellIfOnlyHere(holds)
 		if first(holds.GetHolds(), (*nodepb.RecordHold).GetPending) != nil {
 			r.result(look, r.Text("hold.pending"))
 			return nil

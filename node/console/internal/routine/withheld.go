@@ -45,7 +45,11 @@ func withheld(r *Request) error {
 
 	f := r.form()
 	if reply.GetUnwitnessed() {
-		s.Text = append(s.Text, r.Text("withheld.unwitnessed"), r.Text("withheld.find_out"), r.Text("withheld.numbers"))
+		why := r.Text("withheld.unwitnessed")
+		if reply.GetContradictedByPaper() {
+			s.Mood, why = bad, r.Text("withheld.other_paper")
+		}
+		s.Text = append(s.Text, why, r.Text("withheld.find_out"), r.Text("withheld.numbers"))
 		f.Submit = r.Text("withheld.go_on")
 		f.Confirm("nothing_lost")
 	} else {
@@ -74,7 +78,7 @@ func restrictByNumber(r *Request) error {
 
 	r.page.Back = "due"
 	if kind == "hold" {
-		return r.done(failure(r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: number, Reason: reason})))
+		return r.restricted(r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: number, Reason: reason}))
 	}
-	return r.done(failure(r.Purges.Block(r.Ctx, &nodepb.BlockRecordRequest{Number: number, Reason: reason})))
+	return r.restricted(r.Purges.Block(r.Ctx, &nodepb.BlockRecordRequest{Number: number, Reason: reason}))
 }

@@ -53,6 +53,7 @@ func Kinds() map[string]Kind {
 		"import_question": {"Imports/Answer", "imports/{}/problems?kind=question", "", "", Explained},
 
 		"unregistered":        {"Purges/Block", "network", "records/{}", "", Explained | MereNotice},
+		"only_here":           {"Purges/Block", "members/connections", "", "", Explained | MereNotice},
 		"refused_restriction": {"Purges/Block", "units/show?id={}", "records/{}", "", Explained},
 
 		"import_classified": {"Purges/Block", "records/purge?id={}", "", "", Explained},

@@ -11,7 +11,6 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/status/alarm"
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -48,7 +47,7 @@ func (s *Service) verifyOtherKeys(ctx context.Context, raw []byte) (*Proof, erro
 	if network.GetRecoveredAtMillis() != 0 { // no policy dates these keys, so they may be from before the recovery
 		return nil, ErrLostCheckpoint
 	}
-	s.c.Incidents.Raise(alarm.Certificate, message.New("verification.other_history"), message.New("verification.other_keys"))
+	s.reportOtherHistory(message.New("verification.other_keys"))
 	return nil, ErrContradicts
 }
 

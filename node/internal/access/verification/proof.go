@@ -66,7 +66,7 @@ func (s *Service) Confirm(ctx context.Context, raw []byte) (*Proof, error) {
 	refusal := ErrLostCheckpoint
 	if recovered := network.GetRecoveredAtMillis(); recovered == 0 || recovered < p.keysMillis {
 		refusal = ErrContradicts
-		s.c.Incidents.Raise(alarm.Certificate, message.New("verification.other_history"), message.New("about.record", "record", p.Record.Number))
+		s.reportOtherHistory(message.New("about.record", "record", p.Record.Number))
 	}
 
 	// The histories may have parted after this leaf. A correction is a later leaf, which only the same tree confirms.
@@ -74,6 +74,11 @@ func (s *Service) Confirm(ctx context.Context, raw []byte) (*Proof, error) {
 		return p, nil
 	}
 	return nil, refusal
+}
+
+func (s *Service) reportOtherHistory(detail error) {
+	s.c.Incidents.Raise(alarm.Certificate, message.New("verification.other_history"), detail)
+	s.c.Contradicted()
 }
 
 // compare reports whether the registry has the proof's leaf, and the whole tree of its checkpoint.

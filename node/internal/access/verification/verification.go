@@ -52,6 +52,7 @@ type Config struct {
 	Records      *records.Service
 
 	AwaitCorroborated func(ctx context.Context, seq uint64) error // fails unless a second centre has that entry of the log
+	Contradicted      func()                                      // is told of a validly signed proof from another history
 }
 
 // Service registers questions and their answers. It is safe for concurrent use.

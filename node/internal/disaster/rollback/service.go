@@ -208,6 +208,7 @@ func (s Server) Show(ctx context.Context, _ *nodepb.RollbackRequest) (_ *nodepb.
 		reply.Unconfirmed, reply.Diverged = w.Unconfirmed(), w.Diverged()
 		reply.Unwitnessed, reply.SeenLaterBy = w.Unwitnessed()
 		reply.AbsentSinceMillis = w.AbsentSince()
+		reply.ContradictedByPaper = w.ContradictedByPaper()
 	}
 	reply.PutBack, err = s.putBackView(ctx)
 	return reply, err

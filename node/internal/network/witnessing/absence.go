@@ -7,12 +7,15 @@ import (
 	"dengbei/node/nodepb"
 )
 
-// A server that was only off, and one that has run out of reach and was then put back, have the same disk and meet the same answers.
-// Only a person can tell them apart. So a long absence asks an officer, and a short one asks nobody.
+// A server that was only off, and one that has run out of reach and was then put back, have the same disk. Only a person can tell them
+// apart. So an absence asks an officer, unless it looks like an ordinary restart in all that can be seen.
 
 const (
-	// shortAbsence is enough for a reboot or an upgrade.
-	shortAbsence = 15 * time.Minute
+	// plannedAbsence is enough for a reboot or an upgrade. It needs an orderly stop, and a member that would have answered meanwhile.
+	plannedAbsence = 15 * time.Minute
+
+	// briefAbsence holds otherwise. The stored contact of a quiet server is a minute old, which leaves two to start it again.
+	briefAbsence = 3 * time.Minute
 
 	// storeContactEvery bounds the writes. The stored contact is that much too old, which can only raise the question.
 	storeContactEvery = 30 * time.Second
@@ -28,22 +31,46 @@ func apart(aMillis, bMillis int64) time.Duration {
 	return time.UnixMilli(aMillis).Sub(time.UnixMilli(bMillis)).Abs()
 }
 
-// isLongAgo goes by this server's clock. One that has never been answered was not absent.
-func (c contact) isLongAgo() bool {
-	return c.OwnMillis != 0 && apart(time.Now().UnixMilli(), c.OwnMillis) > shortAbsence
+// allowance is how long this server may have been absent without an officer's word.
+func (c confirmation) allowance() time.Duration {
+	if c.crashed {
+		return briefAbsence
+	}
+	return plannedAbsence
 }
 
-// heedClock ends an absence that only this server's clock has shown. While one is open the last contact stays, so that a restart asks
-// again. s.mu is held.
-func (s *Service) heedClock(member *nodepb.WitnessState) {
-	now := contact{OwnMillis: time.Now().UnixMilli(), MemberMillis: member.GetClockMillis()}
-	if now.MemberMillis != 0 && apart(now.MemberMillis, s.lastContact.MemberMillis) <= shortAbsence {
-		s.confirmation.absent = false
+// ownAbsence is the time from the last contact to the beginning of this run, by this server's clock. s.mu is held.
+func (s *Service) ownAbsence() time.Duration {
+	return apart(s.thisRun.began.UnixMilli(), s.lastContact.OwnMillis)
+}
+
+// explainsAbsence reports whether a member's answer leaves no more room for an unseen run than is allowed. s.mu is held.
+func (s *Service) explainsAbsence(member *nodepb.WitnessState) bool {
+	sinceStart := time.Since(s.thisRun.began) // the disk knows what has happened in that time
+
+	absence := s.ownAbsence()
+	if now := member.GetClockMillis(); now != 0 {
+		absence = min(absence, apart(now-sinceStart.Milliseconds(), s.lastContact.MemberMillis))
 	}
 
-	s.confirmation.answered = now
-	if !s.confirmation.absent {
-		s.lastContact = now
+	// The member is no witness for the time before its own start.
+	watchedMillis := max(0, member.GetRunningMillis()-sinceStart.Milliseconds())
+	isWatched := absence.Milliseconds()-watchedMillis <= briefAbsence.Milliseconds()
+	return isWatched && absence <= s.confirmation.allowance()
+}
+
+// heedAbsence lets any one member explain the absence. While an officer is asked the last contact stays, so that a restart asks again.
+// s.mu is held.
+func (s *Service) heedAbsence(member *nodepb.WitnessState) {
+	c := &s.confirmation
+	if c.unexplained {
+		c.unexplained = !s.explainsAbsence(member)
+		c.absent = c.unexplained
+	}
+
+	c.answered = contact{OwnMillis: time.Now().UnixMilli(), MemberMillis: member.GetClockMillis()}
+	if !c.absent {
+		s.lastContact = c.answered
 	}
 }
 
@@ -71,7 +98,9 @@ func (c confirmation) isUnexplainedCrash() bool { return c.crashed && c.awaited 
 // noteOrderlyStop comes after the last heartbeat. A crash that nobody has explained yet stays on the disk.
 func (s *Service) noteOrderlyStop() {
 	s.mu.Lock()
-	explained := s.callWait > 0 && !s.confirmation.isUnexplainedCrash()
+	c := s.confirmation
+	staysCrashed := c.isUnexplainedCrash() || c.crashed && c.absent
+	explained := s.callWait > 0 && !staysCrashed
 	s.mu.Unlock()
 	if !explained {
 		return
@@ -87,7 +116,7 @@ func (s *Service) endAbsence() {
 	if s.confirmation.answered != (contact{}) {
 		s.lastContact = s.confirmation.answered
 	}
-	s.confirmation.absent = false
+	s.confirmation.absent, s.confirmation.unexplained = false, false
 }
 
 // AbsentSince returns when a member has last answered, if nothing but the length of that absence asks an officer. Otherwise it is zero.

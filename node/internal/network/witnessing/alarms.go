@@ -28,6 +28,9 @@ func (s *Service) AwaitsOfficer() []error {
 	if is, _ := s.Unwitnessed(); !is || s.Stopped() != nil {
 		return nil
 	}
+	if s.ContradictedByPaper() {
+		return []error{message.New("witness.other_paper")}
+	}
 	return []error{message.New("witness.unwitnessed")}
 }
 

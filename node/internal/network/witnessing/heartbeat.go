@@ -26,16 +26,19 @@ const (
 // run is the time since this server's start or its last resume.
 type run struct {
 	id        uint64
+	began     time.Time
 	explained uint64            // the count up to which the heartbeats of other runs are this disk's own past
 	watched   uint64            // the ID of the earlier run that a member has heard to its end; 0 if none has
 	heartbeat *nodepb.Heartbeat // the newest that was stored; nil before the first
 	beatAt    time.Time
 	contactAt time.Time // when a member last answered
+
+	sawOtherPaper bool
 }
 
 // beginRun is called with s.mu held.
 func (s *Service) beginRun() {
-	s.thisRun = run{id: rand.Uint64(), explained: s.kept.of(s.c.ServerID).Heartbeat.GetCount(), contactAt: time.Now()}
+	s.thisRun = run{id: rand.Uint64(), began: time.Now(), explained: s.kept.of(s.c.ServerID).Heartbeat.GetCount(), contactAt: time.Now()}
 }
 
 func (s *Service) currentRun() run {

@@ -49,17 +49,6 @@ func (s *Service) SignLastPosition(old *keyring.SigningKeys) error {
 	return s.kept.change(s.c.ServerID, func(k *kept) { k.add(p) })
 }
 
-// LeaveProof gives the witnesses in reach this server's position before a restriction's call returns. Until the next round, a rollback
-// would otherwise leave them nothing to show.
-func (s *Service) LeaveProof() {
-	if s.Closed() != nil { // a new position could replace the proof of an earlier rollback
-		return
-	}
-	if err := s.leavePositions(s.running); err != nil {
-		s.c.Log.Debug("the next round leaves this server's position", "err", err)
-	}
-}
-
 // leavePositions gives each witness that has answered the positions that it lacks: the present one, and the last under earlier keys.
 func (s *Service) leavePositions(ctx context.Context) error {
 	keys, err := s.c.Keys.Signing()
@@ -86,12 +75,21 @@ func (s *Service) leavePositions(ctx context.Context) error {
 
 		sending.Go(func() {
 			for _, p := range due {
-				if client, err := s.client(id); err == nil {
-					_, _ = client.Keep(ctx, p) // the next round shows whether it was kept
-				}
+				s.leavePosition(ctx, id, p)
 			}
 		})
 	}
 	sending.Wait()
 	return nil
+}
+
+// leavePosition leaves a failure to the next round.
+func (s *Service) leavePosition(ctx context.Context, id string, p *nodepb.SignedPosition) {
+	client, err := s.client(id)
+	if err != nil {
+		return
+	}
+	if _, err := client.Keep(ctx, p); err == nil {
+		s.note(id, func(w *witness) { w.keeps.add(p) })
+	}
 }

@@ -87,14 +87,15 @@ func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error)
 		return nil, err
 	}
 
-	heartbeat := cmp.Or(s.currentRun().heartbeat, &nodepb.Heartbeat{Process: s.process}) // a new run has none yet
+	r := s.currentRun()
+	heartbeat := cmp.Or(r.heartbeat, &nodepb.Heartbeat{Process: s.process}) // a new run has none yet
 	k := s.kept.of(serverID)
 	loss, err := s.NoticeOf(serverID)
 	return &nodepb.ServerEvidence{
 		Witness: &nodepb.WitnessState{
 			PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0, Heartbeat: heartbeat,
-			ClockMillis: time.Now().UnixMilli(),
-			BuildLevel:  cluster.BuildLevel(s.c.Node),
+			ClockMillis: time.Now().UnixMilli(), RunningMillis: time.Since(r.began).Milliseconds(),
+			BuildLevel: cluster.BuildLevel(s.c.Node),
 		},
 		Positions: k.Positions, Checkpoint: published.GetNote(), ForkedCheckpoint: k.Forked, Loss: loss,
 		RefusedAsLeader: serverID != "" && serverID == s.c.Raft.RefusedLeader(),

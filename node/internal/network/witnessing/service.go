@@ -4,6 +4,7 @@ package witnessing
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"sync"
@@ -134,6 +135,7 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 		err = s.runRound(ctx)
 	}
 	s.storeQuestion()
+	err = errors.Join(err, s.endOnlyHere())
 
 	if s.catchUp(ctx) != nil && s.Stopped() == nil {
 		next = 200 * time.Millisecond
@@ -146,7 +148,7 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 // isRoundDue spaces the rounds by the size of the network, so that a member gets about one question a second.
 func (s *Service) isRoundDue() bool {
 	pause := time.Minute
-	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 || s.Unconfirmed() {
+	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 || s.Unconfirmed() || s.hasOnlyHere() {
 		pause = min(pause, time.Duration(len(s.c.Members.Active()))*time.Second)
 	}
 	return time.Since(s.lastRound) >= pause

@@ -31,6 +31,7 @@ type kept struct {
 	Question  question          `json:"question,omitzero"`   // only of this server
 	Contact   contact           `json:"contact,omitzero"`    // likewise
 	EndedRun  uint64            `json:"ended_run,omitempty"` // likewise: the last run that was stopped in good order
+	OnlyHere  onlyHere          `json:"only_here,omitzero"`  // only of this server
 }
 
 // covers reports whether a position under the same key is kept that is as new.

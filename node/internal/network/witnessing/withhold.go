@@ -19,12 +19,14 @@ var (
 	errUnconfirmed = message.New("witness.unconfirmed").Wrap(registry.ErrRebuilding)
 	errUnwitnessed = message.New("witness.unwitnessed").Wrap(registry.ErrRebuilding)
 	errDiverged    = message.New("registry.withheld").Wrap(registry.ErrRebuilding)
+	errOtherPaper  = message.New("witness.other_paper").Wrap(registry.ErrRebuilding)
 )
 
 // question is why no member's answer can rule a rollback out. It is stored, so that a restart or a snapshot keeps it.
 type question struct {
 	RanAlone    bool   `json:"ran_alone,omitempty"`     // no member was in reach at the last stored moment
 	SeenLaterBy string `json:"seen_later_by,omitempty"` // a member with a heartbeat that the disk does not know
+	OtherPaper  bool   `json:"other_paper,omitempty"`   // a validly signed certificate has contradicted the registry
 }
 
 // confirmation is what speaks for this server since its start or its last resume.
@@ -32,10 +34,12 @@ type confirmation struct {
 	awaited  bool     // it had other members then, and none has answered
 	members  []string // of that time; a later one knows only what this server has told it
 	question          // only an officer can answer it
-	absent   bool     // no member had answered for long before, which only an officer can explain too
+	absent   bool     // an officer is asked about the time since the last contact, until a member explains it
 	crashed  bool     // its disk shows no orderly stop, like a snapshot of a running server
 	answered contact  // the last answer since
 	ruledOut bool     // an officer has said that it was not put back
+
+	unexplained bool // neither a member nor an officer has accounted for the time since the last contact
 }
 
 func (c confirmation) asksOfficer() bool { return c.question != question{} || c.absent }
@@ -48,7 +52,10 @@ func (s *Service) awaitConfirmation() {
 	members, _ := s.memberIDs()
 	own := s.kept.of(s.c.ServerID)
 	s.confirmation = confirmation{awaited: s.hasOthers(), members: members, question: own.Question, crashed: own.Heartbeat.GetRun() != own.EndedRun}
-	s.confirmation.absent = s.confirmation.awaited && s.lastContact.isLongAgo()
+
+	c := &s.confirmation
+	c.unexplained = c.awaited && s.lastContact.OwnMillis != 0 // one that has never been answered was not absent
+	c.absent = c.unexplained && s.ownAbsence() > c.allowance()
 }
 
 // hasOthers counts a centre whose new server has yet to enrol.
@@ -82,7 +89,7 @@ func (s *Service) noteAnswer(id string, e *nodepb.ServerEvidence) {
 			s.confirmation.awaited = false
 		}
 		s.thisRun.contactAt = time.Now()
-		s.heedClock(e.GetWitness())
+		s.heedAbsence(e.GetWitness())
 	})
 	s.keepHeartbeat(id, e.GetWitness().GetHeartbeat())
 }
@@ -168,6 +175,9 @@ func (s *Service) Diverged() bool { return s.c.Diverged() }
 func (s *Service) Withholds() error {
 	if s.Diverged() {
 		return errDiverged
+	}
+	if s.ContradictedByPaper() {
+		return errOtherPaper
 	}
 	if is, seenLaterBy := s.Unwitnessed(); seenLaterBy != "" {
 		return message.New("witness.seen_later", "centre", seenLaterBy).Wrap(errUnwitnessed)
