@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"regexp"
-	"slices"
 	"strings"
 
 	"dengbei/registry/text/typed"
@@ -72,7 +71,7 @@ func (n Names) LabelsItems(e *Entry) bool {
 }
 
 // ListsLabelledItems reports whether the beginning of a text in UTF-8 is XML or JSON that lists items with their labels or terms. It goes by
-// the names of elements, attributes and keys, as far as the text is well-formed. The description of one document is no list.
+// the names of elements, attributes and keys, as far as the text is well-formed. One item suffices if it has a code.
 func (n Names) ListsLabelledItems(ctx context.Context, head []byte) bool {
 	s := &listSearch{names: n}
 	head = bytes.TrimSpace(head)
@@ -82,14 +81,11 @@ func (n Names) ListsLabelledItems(ctx context.Context, head []byte) bool {
 	case start >= 0:
 		walkJSON(head[start:], s)
 	}
-	return s.labelledList || s.codedList && s.all.has(termField|labelField)
+	return s.labelledList || s.all.has(codeField) && s.all.has(termField|labelField)
 }
 
 // maxPreambleBytes is what may stand before JSON, such as a comment or an assignment.
 const maxPreambleBytes = 1 << 10
-
-// rowNames are those that programs give to the entries of any list, so that one such entry is a list too.
-var rowNames = []string{jsonMember, "record", "item", "entry", "table", "记录", "条目"}
 
 // listSearch is an [elementVisitor] that looks for repeated entries.
 type listSearch struct {
@@ -98,14 +94,13 @@ type listSearch struct {
 
 	all          fieldKinds // of the whole document
 	labelledList bool       // its entries have labels or terms of their own
-	codedList    bool       // its entries have codes, so a label or a term around them may be theirs
 }
 
 type searchedElement struct {
 	name  string
 	kinds fieldKinds // of the fields within it
 
-	lastLabelled, lastCoded string // names of its last children that were such entries
+	lastLabelled string // name of its last child that was such an entry
 
 	// Some programs write a field as <field name="密级">内部</field>, or with an attribute for the value too.
 	fieldName, fieldValue string
@@ -125,13 +120,8 @@ func (s *listSearch) end(content []byte) error {
 	parent := &s.open[len(s.open)-1]
 
 	if e.kinds.labelsItem() {
-		isRow := e.kinds.has(codeField) && slices.Contains(rowNames, strings.ToLower(e.name))
-		s.labelledList = s.labelledList || isRow || parent.lastLabelled == e.name
+		s.labelledList = s.labelledList || parent.lastLabelled == e.name
 		parent.lastLabelled = e.name
-	}
-	if e.kinds.has(codeField) {
-		s.codedList = s.codedList || parent.lastCoded == e.name
-		parent.lastCoded = e.name
 	}
 
 	switch strings.ToLower(e.name) {
