@@ -2,6 +2,8 @@ package integration
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 
 	"dengbei/node/identity"
@@ -80,4 +82,28 @@ func TestPagesAreSearchedBeforeTheirItemIsOpened(t *testing.T) {
 	c.open(c.id(2))
 	wantEqual(t, "the officers are warned of the illegible page", c.isWarnedOf(c.id(2), "text_unread"), true)
 	wantEqual(t, "pages read", ocr.Pages, 6)
+}
+
+func TestAnImportIsSearchedBeforeItIsRestoredForAReader(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 0)
+	ocr := h.UseOCR()
+	h.put("目录.csv", "档号,题名,年度,保管期限\nZ1-7-1,甲,1990,永久\nZ1-7-2,乙,1990,永久\n",
+		"Z1-7/1/1.txt", servicetest.Scanned("封面", "目录", servicetest.MarkedPage), "Z1-7/2/1.txt", servicetest.Scanned("海塘"))
+	h.register()
+	h.importAll()
+	h.ListItems(t)
+
+	c := newItemDesk(t, h.Centre)
+	(&testCentre{h.Centre}).staffMember(t, "wang", identity.Custodian)
+	c.Catalogued(t)
+	c.Indexed(t, ocr.Service)
+
+	request := c.approveReader(&nodepb.Selection{Numbers: []string{h.newest().GetNumber()}})
+	got := c.Restored(t, c.staff, &nodepb.RestoreRequest{Use: request, Payload: true})
+	isMarked := func(f *nodepb.RestoredFile) bool { return strings.Contains(f.GetPath(), "Z1-7/1/") }
+	if slices.ContainsFunc(got.Files, isMarked) || len(got.Files) == 0 || len(got.Missing) != 1 {
+		t.Errorf("the reader gets %v, and lacks %v; want all but the marked item", got.Files, got.Missing)
+	}
 }

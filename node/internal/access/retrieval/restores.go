@@ -421,6 +421,10 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 	if err != nil {
 		return err
 	}
+	if err := s.searchNamedImports(stream.Context(), &g, req.GetDrill()); err != nil {
+		return err
+	}
+
 	var r *registrypb.Restore
 	var found *selection
 	if req.GetRestore() != "" {
