@@ -536,7 +536,7 @@ func (s *State) admitHandingIn(c *registrypb.RegisterSubmission) error {
 		find = s.Submitter
 	}
 	registrant, err := find(c.GetRegistrant())
-	if errors.Is(err, ErrNotFound) || (err == nil && registrant.GetAuthority() != c.GetAuthority()) {
+	if errors.Is(err, ErrNotFound) || (err == nil && !takesFrom(c, registrant)) {
 		return fmt.Errorf("registrant %.80q: %w", c.GetRegistrant(), ErrUnknownRegistrant)
 	}
 	if err != nil {

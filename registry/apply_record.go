@@ -73,11 +73,15 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		return refuse(RejectUnknownKey, "submission %x: decision of %s with %q", c.GetSubmission(), c.GetAuthority(), c.GetVkey())
 	}
 	registrant := t.submitter(c)
-	if registrant.GetAuthority() != c.GetAuthority() {
+	if !takesFrom(c, registrant) {
 		return refuse(RejectUnknownRegistrant, "submission %x: registrant %q", c.GetSubmission(), c.GetRegistrant())
 	}
 	if !decidedWithBoth(t.authorityKey(m.GetAuthorityVkey()), c) {
 		return refuse(RejectNoSM2, "submission %x", c.GetSubmission())
+	}
+	remainderOf, refused := t.remainderOf(c)
+	if refused.Reject != RejectNone {
+		return refused
 	}
 	amended, refused := t.amended(c, registrant)
 	if refused.Reject != RejectNone {
@@ -134,6 +138,9 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		}
 		if scanned != nil {
 			t.linkScans(rec, scanned, c.GetScanOf())
+		}
+		if remainderOf != nil {
+			t.takePlace(rec, remainderOf, c.GetLinks()[0].GetLinks())
 		}
 		t.inherit(rec, c.GetPredecessors())
 		t.addRecord(rec, o.number(uint32(i)))

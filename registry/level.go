@@ -33,7 +33,7 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesClockLevel(c) {
 		return clockLevel
 	}
-	if usesLinks(c) {
+	if usesLinks(c) || usesRemainders(c) {
 		return linkLevel
 	}
 	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read

@@ -28,7 +28,7 @@ func (l *Lineage) Scans(r *registrypb.Record) (all []Scans) {
 
 	for _, earlier := range append(l.Earlier(Version{Record: r}), Version{Record: r}) {
 		for _, seq := range earlier.Record.GetScans() {
-			s := Scans{Record: l.record(seq), Own: earlier.Record == r}
+			s := Scans{Record: l.record(seq), Own: l.FirstPosition(earlier.Record) == l.FirstPosition(r)}
 			for _, ordinal := range s.Record.GetScanOf().GetOrdinals() {
 				s.Items = append(s.Items, l.scannedIn(r, Version{Record: earlier.Record, Ordinal: int(ordinal)}))
 			}
@@ -38,7 +38,7 @@ func (l *Lineage) Scans(r *registrypb.Record) (all []Scans) {
 		}
 	}
 
-	slices.SortFunc(all, func(a, b Scans) int { return cmp.Compare(a.Record.GetSeq(), b.Record.GetSeq()) })
+	slices.SortStableFunc(all, func(a, b Scans) int { return cmp.Compare(l.FirstPosition(a.Record), l.FirstPosition(b.Record)) })
 	l.scans[r.GetSeq()] = slices.Clip(all)
 	return l.scans[r.GetSeq()]
 }
@@ -104,4 +104,17 @@ func (t *tx) reinstateScans(scans *registrypb.Record) {
 	}
 	t.set(seqKey(keyRecord, scans.GetSeq()), marshal(scans))
 	t.noteForIndexes(scans)
+}
+
+// movedScans returns whose scans a remainder has, given its links to a record of scans. It is nil if that record lacks one of them.
+func movedScans(x *registrypb.ScanOf, links []*registrypb.ItemLink) *registrypb.ScanOf {
+	moved := &registrypb.ScanOf{Seq: x.GetSeq()}
+	for _, l := range links {
+		first, end := uint64(l.GetOtherFirst()), uint64(l.GetOtherFirst())+uint64(l.GetCount())
+		if first == 0 || end > uint64(len(x.GetOrdinals()))+1 {
+			return nil
+		}
+		moved.Ordinals = append(moved.Ordinals, x.GetOrdinals()[first-1:end-1]...)
+	}
+	return moved
 }

@@ -214,7 +214,8 @@ func (t *tx) amended(c *registrypb.RegisterSubmission, by *registrypb.Registrant
 		if !ok || old.GetNumber() != a.GetNumber() {
 			return nil, refuse(RejectUnknownRecord, "submission %x amends %q", c.GetSubmission(), a.GetNumber())
 		}
-		if r := mayAmend(old, succeeds(by, old) && t.answersFor(c.GetAuthority(), old)); r.Reject != RejectNone {
+		entitled := succeeds(by, old) || c.GetRemainderOf() == old.GetNumber()
+		if r := mayAmend(old, entitled && t.answersFor(c.GetAuthority(), old)); r.Reject != RejectNone {
 			return nil, r
 		}
 		if seen[a.GetSeq()] || len(a.GetSeed()) != tlog.SeedSize || !mayLeaveOut(old, a.GetLeftOut()) {

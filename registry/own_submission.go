@@ -11,6 +11,8 @@ import (
 // ownStatement returns what an authority signs in the place of the registrant, or nil if it has not made the submission itself.
 func ownStatement(c *registrypb.RegisterSubmission) []byte {
 	switch {
+	case c.GetRemainderOf() != "":
+		return RemainderStatement(c.GetSubmission(), c.GetRemainderOf())
 	case c.GetScanOf() != nil:
 		return ScanStatement(c.GetSubmission(), c.GetScanOf())
 	case c.GetImport() != nil:
@@ -34,7 +36,7 @@ func (s *State) admitOwn(c *registrypb.RegisterSubmission, statement []byte) err
 	if c.GetImport() != nil {
 		return s.MayHandIn(c.GetRegistrant(), c.GetReceivedAtMillis())
 	}
-	if _, err := ParseNumber(c.GetConverts()); err != nil && c.GetScanOf() == nil {
+	if _, err := ParseNumber(c.GetConverts()); err != nil && c.GetScanOf() == nil && c.GetRemainderOf() == "" {
 		return fmt.Errorf("conversion %x: %w", c.GetSubmission(), err)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// KeepsWork reports whether a purge spares staff's work on the items that it does not name as classified.
+// KeepsWork reports whether a purge spares the items that it does not name as classified, and staff's work on them.
 func KeepsWork(p *registrypb.Purge) bool {
 	return len(p.GetClassified()) > 0 && !p.GetWhole() && p.GetUnblocking() == nil
 }
@@ -37,6 +37,7 @@ func (t *tx) keepWork(c *registrypb.KeepWork) Result {
 
 	p, approved := proto.CloneOf(known), known.GetApproval() != nil
 	p.Classified = joinOrdinals(p.GetClassified(), c.GetClassified())
+	p.GivenUp = joinOrdinals(p.GetGivenUp(), c.GetGivenUp())
 	p.Whole = c.GetWhole() || approved && !KeepsWork(known)
 	classified := classifiedIn(p)
 	barred := func(x *registrypb.KeptWork) bool {

@@ -87,9 +87,10 @@ type ApprovePurgeRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Id     string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the block that the officer has seen
-	// IDs of the classified items, with all that the block names. Staff's work on the others is kept. A repeated approval adds to them.
+	// IDs of the classified items, with all that the block names. The others stay in the holdings. A repeated approval adds to them.
 	Items         []string `protobuf:"bytes,3,rep,name=items,proto3" json:"items,omitempty"`
-	Whole         bool     `protobuf:"varint,4,opt,name=whole,proto3" json:"whole,omitempty"` // keep nothing, although items were named
+	Whole         bool     `protobuf:"varint,4,opt,name=whole,proto3" json:"whole,omitempty"`                 // purge all items, although some were named
+	GiveUp        bool     `protobuf:"varint,5,opt,name=give_up,json=giveUp,proto3" json:"give_up,omitempty"` // the inseparable items go with the record; staff's work on them is kept
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -148,6 +149,13 @@ func (x *ApprovePurgeRequest) GetItems() []string {
 func (x *ApprovePurgeRequest) GetWhole() bool {
 	if x != nil {
 		return x.Whole
+	}
+	return false
+}
+
+func (x *ApprovePurgeRequest) GetGiveUp() bool {
+	if x != nil {
+		return x.GiveUp
 	}
 	return false
 }
@@ -237,15 +245,20 @@ type RecordPurge struct {
 	DamagedRepositories    []string               `protobuf:"bytes,21,rep,name=damaged_repositories,json=damagedRepositories,proto3" json:"damaged_repositories,omitempty"`           // that may hold an earlier copy or its item list, and could not be rewritten
 	UnsearchedRepositories []string               `protobuf:"bytes,210,rep,name=unsearched_repositories,json=unsearchedRepositories,proto3" json:"unsearched_repositories,omitempty"` // with records whose files could not be compared
 	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
-	OpenPlaces             []*OtherCopy           `protobuf:"bytes,231,rep,name=open_places,json=openPlaces,proto3" json:"open_places,omitempty"`                // that may still have it, and that no order reaches
-	ClassifiedItems        []string               `protobuf:"bytes,240,rep,name=classified_items,json=classifiedItems,proto3" json:"classified_items,omitempty"` // IDs that officers have named
-	KeepsWork              bool                   `protobuf:"varint,241,opt,name=keeps_work,json=keepsWork,proto3" json:"keeps_work,omitempty"`                  // staff's work on the other items outlives the purge
-	LostWork               *StaffWork             `protobuf:"bytes,242,opt,name=lost_work,json=lostWork,proto3" json:"lost_work,omitempty"`                      // until the approval
-	KeptWork               *StaffWork             `protobuf:"bytes,243,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                      // likewise
-	Spared                 bool                   `protobuf:"varint,244,opt,name=spared,proto3" json:"spared,omitempty"`                                         // it has scans of such other items, and stays blocked until these have come in again
-	NamedLater             bool                   `protobuf:"varint,245,opt,name=named_later,json=namedLater,proto3" json:"named_later,omitempty"`               // more was named after the order, which the confirmations of centres do not cover
-	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                       // it counts at this node, and the registry does not have it yet
-	OnlyHere               bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`                     // after a restriction: this server has one that no other centre knows of yet
+	OpenPlaces             []*OtherCopy           `protobuf:"bytes,231,rep,name=open_places,json=openPlaces,proto3" json:"open_places,omitempty"`                   // that may still have it, and that no order reaches
+	ClassifiedItems        []string               `protobuf:"bytes,240,rep,name=classified_items,json=classifiedItems,proto3" json:"classified_items,omitempty"`    // IDs that officers have named
+	KeepsWork              bool                   `protobuf:"varint,241,opt,name=keeps_work,json=keepsWork,proto3" json:"keeps_work,omitempty"`                     // staff's work on the other items outlives the purge
+	LostWork               *StaffWork             `protobuf:"bytes,242,opt,name=lost_work,json=lostWork,proto3" json:"lost_work,omitempty"`                         // until the approval
+	KeptWork               *StaffWork             `protobuf:"bytes,243,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                         // likewise
+	Spared                 bool                   `protobuf:"varint,244,opt,name=spared,proto3" json:"spared,omitempty"`                                            // it has scans of such other items, and stays blocked until these have come in again
+	NamedLater             bool                   `protobuf:"varint,245,opt,name=named_later,json=namedLater,proto3" json:"named_later,omitempty"`                  // more was named after the order, which the confirmations of centres do not cover
+	Remainders             []string               `protobuf:"bytes,246,rep,name=remainders,proto3" json:"remainders,omitempty"`                                     // numbers of the records in which the centre has registered the other items
+	MovedItems             uint32                 `protobuf:"varint,247,opt,name=moved_items,json=movedItems,proto3" json:"moved_items,omitempty"`                  // how many items these have
+	MovingItems            uint32                 `protobuf:"varint,248,opt,name=moving_items,json=movingItems,proto3" json:"moving_items,omitempty"`               // how many it has still to register; only from Show
+	InseparableItems       []string               `protobuf:"bytes,249,rep,name=inseparable_items,json=inseparableItems,proto3" json:"inseparable_items,omitempty"` // IDs of other items that it cannot register again, and that hold the purge up; only from Show
+	GivenUpItems           []string               `protobuf:"bytes,250,rep,name=given_up_items,json=givenUpItems,proto3" json:"given_up_items,omitempty"`           // IDs of such items that officers have let go with the record
+	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                          // it counts at this node, and the registry does not have it yet
+	OnlyHere               bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`                        // after a restriction: this server has one that no other centre knows of yet
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -488,6 +501,41 @@ func (x *RecordPurge) GetNamedLater() bool {
 		return x.NamedLater
 	}
 	return false
+}
+
+func (x *RecordPurge) GetRemainders() []string {
+	if x != nil {
+		return x.Remainders
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetMovedItems() uint32 {
+	if x != nil {
+		return x.MovedItems
+	}
+	return 0
+}
+
+func (x *RecordPurge) GetMovingItems() uint32 {
+	if x != nil {
+		return x.MovingItems
+	}
+	return 0
+}
+
+func (x *RecordPurge) GetInseparableItems() []string {
+	if x != nil {
+		return x.InseparableItems
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetGivenUpItems() []string {
+	if x != nil {
+		return x.GivenUpItems
+	}
+	return nil
 }
 
 func (x *RecordPurge) GetPending() bool {
@@ -794,17 +842,17 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x12BlockRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
-	"\x05items\x18\x03 \x03(\tR\x05items\"i\n" +
+	"\x05items\x18\x03 \x03(\tR\x05items\"\x82\x01\n" +
 	"\x13ApprovePurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x14\n" +
-	"\x05whole\x18\x04 \x01(\bR\x05whole\"X\n" +
+	"\x05whole\x18\x04 \x01(\bR\x05whole\x12\x17\n" +
+	"\agive_up\x18\x05 \x01(\bR\x06giveUp\"X\n" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x18\n" +
-	"\apreview\x18\x03 \x01(\bR\apreview\"\x99\n" +
-	"\n" +
+	"\apreview\x18\x03 \x01(\bR\apreview\"\xd5\v\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -843,7 +891,15 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\tkept_work\x18\xf3\x01 \x01(\v2\x1a.dengbei.node.v1.StaffWorkR\bkeptWork\x12\x17\n" +
 	"\x06spared\x18\xf4\x01 \x01(\bR\x06spared\x12 \n" +
 	"\vnamed_later\x18\xf5\x01 \x01(\bR\n" +
-	"namedLater\x12\x19\n" +
+	"namedLater\x12\x1f\n" +
+	"\n" +
+	"remainders\x18\xf6\x01 \x03(\tR\n" +
+	"remainders\x12 \n" +
+	"\vmoved_items\x18\xf7\x01 \x01(\rR\n" +
+	"movedItems\x12\"\n" +
+	"\fmoving_items\x18\xf8\x01 \x01(\rR\vmovingItems\x12,\n" +
+	"\x11inseparable_items\x18\xf9\x01 \x03(\tR\x10inseparableItems\x12%\n" +
+	"\x0egiven_up_items\x18\xfa\x01 \x03(\tR\fgivenUpItems\x12\x19\n" +
 	"\apending\x18\x9a\x03 \x01(\bR\apending\x12\x1c\n" +
 	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"~\n" +
 	"\tStaffWork\x12\x1c\n" +

@@ -32,8 +32,12 @@ var lookalikes = strings.NewReplacer("-", "", "O", "0", "I", "1", "L", "1")
 
 // MatchesCode reports whether a typed code is that of a subject.
 func MatchesCode(seed []byte, subject, typed string) bool {
-	want := lookalikes.Replace(VerificationCode(seed, subject))
-	return len(seed) == tlog.SeedSize && hmac.Equal([]byte(lookalikes.Replace(strings.ToUpper(typed))), []byte(want))
+	return len(seed) == tlog.SeedSize && SameCode(VerificationCode(seed, subject), typed)
+}
+
+// SameCode is [MatchesCode] for a code that is known.
+func SameCode(code, typed string) bool {
+	return hmac.Equal([]byte(lookalikes.Replace(strings.ToUpper(typed))), []byte(lookalikes.Replace(code)))
 }
 
 // CheckWords are a [Check] as it is printed.

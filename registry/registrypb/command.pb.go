@@ -3538,6 +3538,9 @@ type RegisterSubmission struct {
 	Predecessors  []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"`                           // level 8; only release 0.6 has written them
 	Links         []*ItemLinks   `protobuf:"bytes,320,rep,name=links,proto3" json:"links,omitempty"`                                         // ascending by record; level 9
 	ScanOfAmended bool           `protobuf:"varint,321,opt,name=scan_of_amended,json=scanOfAmended,proto3" json:"scan_of_amended,omitempty"` // the record of scan_of is superseded, and its items live on; level 9
+	// The authority made the only record itself, of items of the blocked record with this number that are not classified. registrant_signature
+	// is that of the authority's receipt key over the remainder statement. Level 9.
+	RemainderOf   string `protobuf:"bytes,340,opt,name=remainder_of,json=remainderOf,proto3" json:"remainder_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3689,6 +3692,13 @@ func (x *RegisterSubmission) GetScanOfAmended() bool {
 		return x.ScanOfAmended
 	}
 	return false
+}
+
+func (x *RegisterSubmission) GetRemainderOf() string {
+	if x != nil {
+		return x.RemainderOf
+	}
+	return ""
 }
 
 // ScanOf links a record of new scans to their items: its n-th item is a scan of the item with the n-th ordinal.
@@ -4844,6 +4854,7 @@ type Record struct {
 	Linked              bool                   `protobuf:"varint,321,opt,name=linked,proto3" json:"linked,omitempty"`                                              // continues is complete; an amendment that release 0.6 has registered gets it later
 	ContinuedBy         []*ItemLink            `protobuf:"bytes,322,rep,name=continued_by,json=continuedBy,proto3" json:"continued_by,omitempty"`                  // the later versions that have replaced its items, ascending by first
 	LaterRecords        []uint64               `protobuf:"varint,323,rep,packed,name=later_records,json=laterRecords,proto3" json:"later_records,omitempty"`       // positions of the records with any link to it, ascending
+	RemainderOf         string                 `protobuf:"bytes,340,opt,name=remainder_of,json=remainderOf,proto3" json:"remainder_of,omitempty"`                  // as in its registration; it has the custody, import and scanned items of that record
 	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                               // name of the registrant's series that it is a version of; empty = it is none
 	Version             uint64                 `protobuf:"varint,111,opt,name=version,proto3" json:"version,omitempty"`                                            // in that series, from 1 in the order of registration
 	LostAtMillis        int64                  `protobuf:"varint,120,opt,name=lost_at_millis,json=lostAtMillis,proto3" json:"lost_at_millis,omitempty"`            // since when no centre has all of its files; 0 = it is not known to be lost
@@ -5209,6 +5220,13 @@ func (x *Record) GetLaterRecords() []uint64 {
 		return x.LaterRecords
 	}
 	return nil
+}
+
+func (x *Record) GetRemainderOf() string {
+	if x != nil {
+		return x.RemainderOf
+	}
+	return ""
 }
 
 func (x *Record) GetSeries() string {
@@ -8093,7 +8111,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vbytes_added\x18\v \x01(\x04R\n" +
 	"bytesAdded\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x1a\n" +
-	"\bdisposal\x18` \x01(\fR\bdisposal\"\xd9\x05\n" +
+	"\bdisposal\x18` \x01(\fR\bdisposal\"\xfd\x05\n" +
 	"\x12RegisterSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -8116,7 +8134,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\ascan_of\x18C \x01(\v2\x1b.dengbei.registry.v1.ScanOfR\x06scanOf\x12E\n" +
 	"\fpredecessors\x18\xa2\x02 \x03(\v2 .dengbei.registry.v1.PredecessorR\fpredecessors\x125\n" +
 	"\x05links\x18\xc0\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05links\x12'\n" +
-	"\x0fscan_of_amended\x18\xc1\x02 \x01(\bR\rscanOfAmended\"6\n" +
+	"\x0fscan_of_amended\x18\xc1\x02 \x01(\bR\rscanOfAmended\x12\"\n" +
+	"\fremainder_of\x18\xd4\x02 \x01(\tR\vremainderOf\"6\n" +
 	"\x06ScanOf\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\bordinals\x18\x02 \x03(\rR\bordinals\"2\n" +
@@ -8226,7 +8245,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xd3\x10\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xf7\x10\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -8284,7 +8303,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\tcontinues\x18\xc0\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\tcontinues\x12\x17\n" +
 	"\x06linked\x18\xc1\x02 \x01(\bR\x06linked\x12A\n" +
 	"\fcontinued_by\x18\xc2\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\vcontinuedBy\x12$\n" +
-	"\rlater_records\x18\xc3\x02 \x03(\x04R\flaterRecords\x12\x16\n" +
+	"\rlater_records\x18\xc3\x02 \x03(\x04R\flaterRecords\x12\"\n" +
+	"\fremainder_of\x18\xd4\x02 \x01(\tR\vremainderOf\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x18\n" +
 	"\aversion\x18o \x01(\x04R\aversion\x12$\n" +
 	"\x0elost_at_millis\x18x \x01(\x03R\flostAtMillis\x12+\n" +

@@ -406,6 +406,7 @@ type Purge struct {
 	Classified        []uint32               `protobuf:"varint,9,rep,packed,name=classified,proto3" json:"classified,omitempty"`                      // ordinals, ascending; none = all items
 	Whole             bool                   `protobuf:"varint,10,opt,name=whole,proto3" json:"whole,omitempty"`                                      // no work is kept, although items were named
 	LaterErasures     uint32                 `protobuf:"varint,11,opt,name=later_erasures,json=laterErasures,proto3" json:"later_erasures,omitempty"` // how often more was named after the purge; each member then erases again
+	GivenUp           []uint32               `protobuf:"varint,12,rep,packed,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`            // ordinals of other items that may go with the record, ascending
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -517,6 +518,13 @@ func (x *Purge) GetLaterErasures() uint32 {
 	return 0
 }
 
+func (x *Purge) GetGivenUp() []uint32 {
+	if x != nil {
+		return x.GivenUp
+	}
+	return nil
+}
+
 // PurgeOrder names a Release.
 type PurgeOrder struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -574,11 +582,12 @@ func (x *PurgeOrder) GetManifestSequence() uint64 {
 type KeepWork struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
-	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`                      // position of the record
-	Id            []byte                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`                         // of the block
-	Classified    []uint32               `protobuf:"varint,4,rep,packed,name=classified,proto3" json:"classified,omitempty"` // beside those that are named already; what was kept of them is blanked
-	Whole         bool                   `protobuf:"varint,5,opt,name=whole,proto3" json:"whole,omitempty"`                  // all that was kept is blanked
-	Items         []*KeptWork            `protobuf:"bytes,6,rep,name=items,proto3" json:"items,omitempty"`                   // only before the approval
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`                               // position of the record
+	Id            []byte                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`                                  // of the block
+	Classified    []uint32               `protobuf:"varint,4,rep,packed,name=classified,proto3" json:"classified,omitempty"`          // beside those that are named already; what was kept of them is blanked
+	Whole         bool                   `protobuf:"varint,5,opt,name=whole,proto3" json:"whole,omitempty"`                           // all that was kept is blanked
+	Items         []*KeptWork            `protobuf:"bytes,6,rep,name=items,proto3" json:"items,omitempty"`                            // only before the approval
+	GivenUp       []uint32               `protobuf:"varint,7,rep,packed,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"` // items that are not classified, and may go with the record; level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -655,7 +664,14 @@ func (x *KeepWork) GetItems() []*KeptWork {
 	return nil
 }
 
-// KeptWork is staff's work on one item of a purged record, until the item is registered again.
+func (x *KeepWork) GetGivenUp() []uint32 {
+	if x != nil {
+		return x.GivenUp
+	}
+	return nil
+}
+
+// KeptWork is staff's work on one item of a purged record. The item's later versions take it from here.
 type KeptWork struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ordinal       uint32                 `protobuf:"varint,1,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
@@ -882,7 +898,7 @@ const file_registry_registrypb_purge_proto_rawDesc = "" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12(\n" +
 	"\x10erased_at_millis\x18\x04 \x01(\x03R\x0eerasedAtMillis\x12,\n" +
 	"\x12exported_at_millis\x18\x05 \x03(\x03R\x10exportedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x89\x04\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xa4\x04\n" +
 	"\x05Purge\x126\n" +
 	"\x05block\x18\x01 \x01(\v2 .dengbei.registry.v1.BlockRecordR\x05block\x12*\n" +
 	"\x11blocked_at_millis\x18\x02 \x01(\x03R\x0fblockedAtMillis\x12<\n" +
@@ -899,13 +915,14 @@ const file_registry_registrypb_purge_proto_rawDesc = "" +
 	"classified\x12\x14\n" +
 	"\x05whole\x18\n" +
 	" \x01(\bR\x05whole\x12%\n" +
-	"\x0elater_erasures\x18\v \x01(\rR\rlaterErasures\"Y\n" +
+	"\x0elater_erasures\x18\v \x01(\rR\rlaterErasures\x12\x19\n" +
+	"\bgiven_up\x18\f \x03(\rR\agivenUp\"Y\n" +
 	"\n" +
 	"PurgeOrder\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12+\n" +
-	"\x11manifest_sequence\x18\x02 \x01(\x04R\x10manifestSequence\"\xb5\x01\n" +
+	"\x11manifest_sequence\x18\x02 \x01(\x04R\x10manifestSequence\"\xd0\x01\n" +
 	"\bKeepWork\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x0e\n" +
@@ -914,7 +931,8 @@ const file_registry_registrypb_purge_proto_rawDesc = "" +
 	"classified\x18\x04 \x03(\rR\n" +
 	"classified\x12\x14\n" +
 	"\x05whole\x18\x05 \x01(\bR\x05whole\x123\n" +
-	"\x05items\x18\x06 \x03(\v2\x1d.dengbei.registry.v1.KeptWorkR\x05items\"R\n" +
+	"\x05items\x18\x06 \x03(\v2\x1d.dengbei.registry.v1.KeptWorkR\x05items\x12\x19\n" +
+	"\bgiven_up\x18\a \x03(\rR\agivenUp\"R\n" +
 	"\bKeptWork\x12\x18\n" +
 	"\aordinal\x18\x01 \x01(\rR\aordinal\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
