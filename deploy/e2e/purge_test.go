@@ -60,6 +60,7 @@ type purging struct {
 	open, sealed    *marked
 	sibling, sharer *marked // submitted with the open one; has a file of the sealed one
 	killed          []*marked
+	item, neighbour *marked // of one record
 }
 
 // TestPurge purges an open and a sealed record while a centre is offline, and others while nodes are killed. It then searches every
@@ -74,6 +75,7 @@ func TestPurge(t *testing.T) {
 	p := &purging{
 		Network: n, city: n.Centres[0], owner: n.Centres[1], absent: n.Centres[2], deputy: n.Path("deputy"),
 		open: newMarked("open"), sealed: newMarked("sealed"), sibling: newMarked("sibling"), sharer: newMarked("sharer"),
+		item: newMarked("item"), neighbour: newMarked("neighbour"),
 	}
 	for i := range *purgeKills {
 		p.killed = append(p.killed, newMarked(fmt.Sprintf("%03dkill", i)))
@@ -83,7 +85,7 @@ func TestPurge(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"Before", p.before}, {"Block", p.block}, {"Offline", p.offline}, {"Browser", p.inBrowser}, {"Return", p.comeBack}, {"Kills", p.kills},
-		{"Others", p.others}, {"After", p.after},
+		{"Item", p.oneItem}, {"Others", p.others}, {"After", p.after},
 	} {
 		if !t.Run(part.name, part.run) {
 			return
@@ -351,8 +353,9 @@ func (p *purging) others(t *testing.T) {
 }
 
 func (p *purging) after(t *testing.T) {
-	words := slices.Concat(p.sibling.words(), p.sharer.words())
+	words := slices.Concat(p.sibling.words(), p.sharer.words(), p.neighbour.words())
 	stay := len(words)
+	words = append(words, p.item.words()...)
 	for _, m := range p.purged() {
 		words = append(words, m.words()...)
 	}

@@ -25,7 +25,7 @@ func nodeGroups() []group {
 		{"network", []string{"gossip", "witness", "reach", "corroboration", "checkpoint", "cluster", "upgrade", "witnessing", "integrity", "offsite"}},
 		{"holdings", []string{"clamd", "inspection", "scheduling", "visibility", "recordinfo", "suspect", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
-		{"accession", []string{"pagecount", "importfolder", "importplan", "importreport", "exclusion", "continuity", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
+		{"accession", []string{"pagecount", "importfolder", "importplan", "importreport", "exclusion", "continuity", "amendment", "series", "ingest", "conversion", "rescan", "remainder", "importer"}},
 		{"access", []string{"dispatch", "verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},

@@ -84,10 +84,16 @@ func TestAPurgeSparesANeighboursScanInEveryVersion(t *testing.T) {
 	second := f.purgingOf(f.idOf("C"))
 
 	must(t, second.block(3), second.approve(false, 3))
-	wantEqual(t, "the scan's purge after one approval", scan.show().GetState(), "blocked")
 	must(t, first.approve(false, 3))
-	first.wantLeft("[2] 1")
-	wantEqual(t, "the scan waits for its item", scan.show().GetSpared(), true)
+	second.finish()
+	first.finish()
+	wantEqual(t, "the scan is blocked", registry.Blocked(scan.fresh(scan.rec)), false)
+
+	for _, earlier := range []purging{first, second} {
+		x, err := f.Items().Show(f.staff, &nodepb.ShowItemRequest{Id: servicetest.ItemID(earlier.rec, 2)})
+		must(t, err)
+		wantEqual(t, "the scan replaces the files of its item", x.GetFilesReplaced(), true)
+	}
 }
 
 func TestAPurgeTakesItsCorrectionsFromTheIndex(t *testing.T) {
@@ -102,7 +108,7 @@ func TestAPurgeTakesItsCorrectionsFromTheIndex(t *testing.T) {
 	must(t, first.block(), first.approve(false))
 	unblock := &nodepb.BlockRecordRequest{Number: later.GetNumber(), Reason: "不涉密"}
 	must(t, errorOf(purge.Server{Service: f.Purge}.Unblock(f.Caller(t, "deputy", identity.Registrar), unblock)))
-	first.wantLeft("[] 0")
+	first.finish()
 	must(t, f.Search.DropDestroyedText(t.Context()))
 	f.settle()
 

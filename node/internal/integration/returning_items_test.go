@@ -2,7 +2,6 @@ package integration
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -184,37 +183,26 @@ func (p purging) approve(whole bool, ordinals ...int) error {
 	return errorOf(purge.Server{Service: p.Purge}.Approve(p.Caller(p.t, "deputy", identity.Registrar), req))
 }
 
-// wantLeft has all orders issued, and compares the items whose work is kept and the number of blocked records of scans.
-func (p purging) wantLeft(want string) {
+// awaitOrders runs the purge's jobs beside those of the pipeline, until no approved purge is left.
+func (p purging) awaitOrders() {
 	p.t.Helper()
 	fixture.Until(p.t, "the orders are issued", func() bool {
-		p.Catalogued(p.t)
+		p.submitRemainders()
 		next, err := p.Purge.Jobs()[0].Run(p.t.Context())
 		must(p.t, err)
 		return next == 0
 	})
-
-	kept, err := p.Ledger.State().KeptWork(p.rec.GetSeq())
-	must(p.t, err)
-	var ordinals []uint32
-	for _, x := range kept {
-		ordinals = append(ordinals, x.GetOrdinal())
-	}
-	spared := slices.DeleteFunc(slices.Clone(p.rec.GetScans()), func(seq uint64) bool {
-		scans, err := p.Ledger.State().RecordBySeq(seq)
-		must(p.t, err)
-		return scans.GetPurgedAtMillis() != 0 || !registry.Blocked(scans)
-	})
-	if got := fmt.Sprint(ordinals, len(spared)); got != want {
-		p.t.Errorf("left are the items and scans %s; want %s", got, want)
-	}
+	p.order() // which ends the blocks of other items' scans
 }
 
 func TestWorkOnOtherItemsOutlivesAPurge(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	h := workedOn(t)
-	h.scanNewest(false, "附图", "同批")
+	h.scanNewest(true, "附图", "", "同批") // one record of scans, for a classified item and another
+	h.scanNewest(false, "", "", "末页")
+	h.plan(h.id)
+	workedOn := len(h.problems(importplan.KindChanged))
 	p := purging{h.Centre, t, h.newest()}
 	wantErrors(t, []refusal{
 		{"an item that is not there", p.block(4), rpc.ErrInvalid},
@@ -222,62 +210,87 @@ func TestWorkOnOtherItemsOutlivesAPurge(t *testing.T) {
 		{"an approval without it", p.approve(false), rpc.ErrState},
 		{"an approval of another", p.approve(false, 2), rpc.ErrState},
 	})
-	if lost, kept := p.show().GetLostWork(), p.show().GetKeptWork(); lost.GetScans() != 3 || lost.GetCorrected() != 1 || kept.GetScans() != 3 || kept.GetAppraised() != 1 {
+	if lost, kept := p.show().GetLostWork(), p.show().GetKeptWork(); lost.GetScans() != 2 || lost.GetCorrected() != 1 || kept.GetScans() != 5 || kept.GetAppraised() != 1 {
 		t.Errorf("it is said to lose %v, and to keep %v", lost, kept)
 	}
 
 	must(t, p.approve(false, 1))
-	p.wantLeft("[2 3] 3")
-	if own := h.Sound(t); servicetest.Has(own, "布防图") || servicetest.Has(own, "附图") {
-		t.Error("a scan of the classified item is still stored")
-	}
-	spared, err := h.Ledger.State().RecordBySeq(p.rec.GetScans()[2])
-	must(t, err)
-	if err := h.Purge.CheckUnblock(h.ctx, &nodepb.BlockRecordRequest{Number: spared.GetNumber(), Reason: "不涉密"}); !errors.Is(err, rpc.ErrState) {
-		t.Errorf("the end of a spared scan's block: %v", err)
-	}
+	p.awaitOrders()
+	h.wantNewest(secondWorkedOn, "调资通知 30 appraised 同批.txt 末页.txt")
+	p.wantStored(false, "布防图", "附图")
+	p.wantStored(true, "同批", "末页", "漏页")
 
+	// The import knows the other items, and does not bring the classified one back.
+	records := len(h.records())
 	h.forget("") // as after a recovery
 	h.plan("")
-	h.letIn(importplan.KindAfterDeletion, 3)
-	h.start()
+	keptOut, changed := h.problems(importplan.KindAfterDeletion), h.problems(importplan.KindChanged)
 	h.run()
-	h.wantNewest(secondWorkedOn)
-	p.wantLeft("[2 3] 3")
-
-	h.letIn(importplan.KindAfterDeletion, 4)
-	h.run()
-	p.wantLeft("[2 3] 0")
-	h.wantNewest(thirdWorkedOn)
-	if !servicetest.Has(h.Sound(t), "漏页") {
-		t.Error("the added page is not stored any more")
+	if len(h.records()) != records || len(keptOut) != 1 || len(changed) != workedOn-1 {
+		t.Errorf("a repeated import has made %d records, keeps out %v, and calls changed %v", len(h.records())-records, keptOut, changed)
 	}
 }
 
-func TestItemsThatProveClassifiedLaterLoseTheirWork(t *testing.T) {
+func TestAnImportGoesOnWithTheItemsThatHaveMoved(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 3, nil)
+	h.awaitLists()
+	h.row(3, "来源新题名", "无")
+	h.write(1, "布防新图")
+	h.write(2, "来源新页")
+	h.plan(h.id)
+	h.takeOver("1/2")
+	h.awaitLists()
+
+	p := purging{h.Centre, t, h.newest()}
+	must(t, p.block(1), p.approve(false, 1))
+	p.awaitOrders()
+	p.wantStored(false, "布防新图")
+	p.wantStored(true, "来源新页")
+	p.wantTitles("-", "题名2号", "来源新题名")
+
+	// The changes that were taken over are still the source's word, so the plan finds nothing to do for the other items.
+	h.plan(h.id)
+	if changed := h.problems(importplan.KindChanged); len(changed) > 0 {
+		t.Errorf("the plan calls changed %v", changed)
+	}
+	h.run()
+	h.wantOnce(2, 3)
+}
+
+func TestItemsThatProveClassifiedLaterArePurgedToo(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	h := workedOn(t)
 	p := purging{h.Centre, t, h.newest()}
 	must(t, p.block(), p.approve(false, 1))
-	p.wantLeft("[2 3] 3")
+	p.awaitOrders()
+	h.wantNewest(secondWorkedOn, thirdWorkedOn)
 
-	wantErrors(t, []refusal{{"by a block alone", p.block(3), rpc.ErrState}, {"by an approval", p.approve(false, 3), nil}})
-	p.wantLeft("[2] 0")
-	must(t, p.approve(true))
-	p.wantLeft("[] 0")
+	rest := p.remainder()
+	wantErrors(t, []refusal{{"by a block alone", p.block(3), rpc.ErrState}, {"by a block of its new ID", rest.block(2), nil}})
+	must(t, rest.approve(false, 2))
+	p.awaitOrders()
+	h.wantNewest(secondWorkedOn)
+	p.wantTitles("-", "题名2号", "-")
+	p.wantStored(false, "清晰", "漏页", "别人的")
 }
 
-func TestWorkReturnsWithTheAmendmentOfAPurgedRecord(t *testing.T) {
+func TestWorkReturnsWithAnItemThatWasGivenUp(t *testing.T) {
 	t.Parallel()
-	c, rec := newCorrectable(t, twoItemsKeptFor("10年"))
+	files := twoItemsKeptFor("10年")
+	files["B.txt"] = files["A.txt"]
+	c, rec := newCorrectable(t, files)
 	c.Corrected(t, servicetest.ItemID(rec, 2), "题名=开会通知", "密级=商业秘密")
 	must(t, errorOf(c.Decide(appraisal.Permanent, rec.GetNumber())))
 	p := purging{c.Centre, t, rec}
-	must(t, p.block(1), p.approve(false, 1))
-	p.wantLeft("[2] 0")
+	must(t, p.block(1))
+	approval := &nodepb.ApprovePurgeRequest{Number: rec.GetNumber(), Id: p.show().GetId(), Items: p.ids([]int{1}), GiveUp: true}
+	must(t, errorOf(purge.Server{Service: c.Purge}.Approve(c.Caller(t, "deputy", identity.Registrar), approval)))
+	p.finish()
 
-	files := map[string]string{"目录.csv": "档号,题名,日期,保管期限\nB,会议通知,19900305,10年\nC,会议通知,19900305,10年\n", "B.txt": "重扫", "C.txt": "另一件"}
+	files = map[string]string{"目录.csv": "档号,题名,日期,保管期限\nB,会议通知,19900305,10年\nC,会议通知,19900305,10年\n", "B.txt": "重扫", "C.txt": "另一件"}
 	again := c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: rec.GetNumber()}, files)
 	c.ListItems(t)
 	wantWork(t, c.Centre, again, "开会通知 10 secret appraised B.txt", "会议通知 10 C.txt")

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/remainder"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/admin/dossier"
@@ -352,12 +353,17 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Guard = guard.New(guard.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, PresentAccount: s.presentAccount,
 	})
+	remainders := remainder.New(remainder.Config{
+		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists, Search: s.Search,
+		Quarantine: p.Quarantine, Pipeline: s.Pipeline, Ingest: s.Ingest,
+	})
 	s.Purge = purge.New(purge.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
 		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
 		Preservation: s.Preservation, Exclusions: s.Exclusions, ScanText: s.ScanText, ForgetCarriers: s.Offsite.ForgetCarriers,
-		Continuity: s.Continuity,
+		Continuity: s.Continuity, Remainders: remainders,
+		CarryOpenings: func(ctx context.Context, rec *registrypb.Record) error { return s.Openings.Carry(ctx, rec) },
 	})
 	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
 	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Info: s.Info, Units: s.Units, Volumes: s.Volumes}

@@ -45,6 +45,12 @@ type purgeView struct {
 	KeptWork   workView `json:"kept_work,omitzero"`
 	Spared     bool     `json:"spared,omitempty"`
 
+	Remainders  []string `json:"remainders,omitempty"`
+	Moved       uint32   `json:"moved_items,omitempty"`
+	Moving      uint32   `json:"moving_items,omitempty"`
+	Inseparable []string `json:"inseparable_items,omitempty"`
+	GivenUp     []string `json:"given_up_items,omitempty"`
+
 	Pending bool `json:"pending,omitempty"`
 }
 
@@ -114,6 +120,7 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 		Restored: instants(p.GetRestoredAtMillis()), Damaged: p.GetDamagedRepositories(), Unsearched: p.GetUnsearchedRepositories(),
 		Classified: p.GetClassifiedItems(), KeepsWork: p.GetKeepsWork(), LostWork: workOf(p.GetLostWork()), KeptWork: workOf(p.GetKeptWork()),
 		Spared: p.GetSpared(), Pending: p.GetPending(),
+		Remainders: p.GetRemainders(), Moved: p.GetMovedItems(), Moving: p.GetMovingItems(), Inseparable: p.GetInseparableItems(), GivenUp: p.GetGivenUpItems(),
 	}
 	for _, c := range p.GetCentres() {
 		v.Centres = append(v.Centres, purgeCentreView{c.GetCentre(), term.Instant(c.GetErasedAtMillis()), c.GetHadFiles(),
@@ -150,6 +157,14 @@ func (v purgeView) text(w io.Writer) {
 		line("registry", notRegisteredYet)
 	}
 	line("classified items", strings.Join(v.Classified, " "))
+	if v.Moved > 0 {
+		line("other items", fmt.Sprintf("%d are registered again in %s, and keep their IDs", v.Moved, strings.Join(v.Remainders, ", ")))
+	}
+	if v.Moving > 0 {
+		line("other items", fmt.Sprintf("%d are still to be registered again", v.Moving))
+	}
+	line("withheld, and cannot stay", strings.Join(v.Inseparable, " "))
+	line("given up", strings.Join(v.GivenUp, " "))
 	line("work that will be lost", v.LostWork.text())
 	line("work that will be kept", v.KeptWork.text())
 	if v.Spared {
@@ -255,8 +270,8 @@ func recordPurgeCommand(a *cli.App) *cobra.Command {
 		Use:   "purge NUMBER|ITEM... --reason REASON",
 		Short: "block a record that turns out to be classified (涉密); another officer approves its purge",
 		Long: `Block a record at once: no centre shows its title or gives out its content. Nothing is deleted until another registrar runs
-"record approve-purge". A purge takes the whole record; its other items are imported again, or submitted with --amends. Give the IDs
-of the classified items, and the others then get back their corrections, appraised terms and added scans. With a number these are lost.`,
+"record approve-purge". Give the IDs of the classified items: the centre then registers the others again by itself, and they stay
+in use under their IDs. With a number all items are blocked.`,
 		Args: purgeArgs,
 	}, func(ctx context.Context, c *rpc.Client, req *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error) {
 		return c.Purges.Block(ctx, req)
@@ -277,14 +292,14 @@ func recordUnblockCommand(a *cli.App) *cobra.Command {
 }
 
 func recordApprovePurgeCommand(a *cli.App) *cobra.Command {
-	var whole bool
+	var whole, giveUp bool
 	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "approve-purge NUMBER|ITEM...",
 		Short: "approve the purge of a blocked record: every centre deletes its title and content",
 		Long: `Approve the purge of a record that another officer has blocked. This is final. The node has the order countersigned and deletes
 without a waiting time; a centre that is offline follows when it returns. "record purge-report" shows how far that is.
-Give the IDs of the classified items, with all that the block names, to keep staff's work on the others. If another item proves
-classified later, repeat the command with its ID.`,
+Give the IDs of the classified items, with all that the block names, to keep the others. One that shares a file with a
+classified item cannot stay, and takes --give-up. If another item proves classified later, repeat the command with its ID.`,
 		Args: purgeArgs,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		number, items, err := purgeTarget(args)
@@ -299,10 +314,11 @@ classified later, repeat the command with its ID.`,
 			return errors.New("this node would destroy the work on all items: upgrade it, or give the record's number")
 		}
 
-		p, err = c.Purges.Approve(ctx, &nodepb.ApprovePurgeRequest{Number: number, Id: p.GetId(), Items: items, Whole: whole})
+		p, err = c.Purges.Approve(ctx, &nodepb.ApprovePurgeRequest{Number: number, Id: p.GetId(), Items: items, Whole: whole, GiveUp: giveUp})
 		return printPurge(a, p, err)
 	})
-	cmd.Flags().BoolVar(&whole, "whole", false, "destroy staff's work on all items, although the block names only some")
+	cmd.Flags().BoolVar(&whole, "whole", false, "purge all items, although the block names only some")
+	cmd.Flags().BoolVar(&giveUp, "give-up", false, "also purge the items that cannot be parted from the classified ones")
 	return cmd
 }
 

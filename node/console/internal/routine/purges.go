@@ -80,10 +80,11 @@ func (r *Request) purge() (*nodepb.RecordPurge, error) {
 	r.fact(s, "field.reason", p.GetReason())
 	r.fact(s, "purge.blocked_by", r.NameAt(p.GetBlockedBy(), p.GetBlockedAtMillis())+" "+moment(p.GetBlockedAtMillis()))
 	r.fact(s, "field.classified_items", r.list(p.GetClassifiedItems()))
+	r.otherItems(s, p)
 	r.work(s, "purge.lost_work", p.GetLostWork())
 	r.work(s, "purge.kept_work", p.GetKeptWork())
 	if p.GetSpared() {
-		s.Mood, s.Text = look, []string{r.Text("purge.spared")}
+		s.Mood, s.Text = look, append(s.Text, r.Text("purge.spared"))
 	}
 	if p.GetPending() {
 		s.Mood, s.Text = look, append(s.Text, r.Text("purge.pending"))
@@ -98,6 +99,21 @@ func (r *Request) purge() (*nodepb.RecordPurge, error) {
 		r.fact(s, "purge.waits_for", r.purgeWait(why))
 	}
 	return p, nil
+}
+
+// otherItems says what becomes of the items that are not named as classified.
+func (r *Request) otherItems(s *Section, p *nodepb.RecordPurge) {
+	if p.GetMovedItems() > 0 {
+		r.fact(s, "purge.other_items", r.Text("purge.moved", p.GetMovedItems(), r.list(p.GetRemainders())))
+	}
+	if p.GetMovingItems() > 0 {
+		r.fact(s, "purge.other_items", r.Text("purge.moving", p.GetMovingItems()))
+	}
+	r.fact(s, "purge.inseparable", r.list(p.GetInseparableItems()))
+	r.fact(s, "purge.given_up", r.list(p.GetGivenUpItems()))
+	if len(p.GetInseparableItems()) > 0 {
+		s.Mood, s.Text = look, append(s.Text, r.Text("purge.inseparable_why"))
+	}
 }
 
 // purgeWait translates the reasons that are in the catalogue of messages.
@@ -121,10 +137,11 @@ func approvePurge(r *Request) error {
 	items := f.Lines("classified_items", p.GetClassifiedItems(), optional)
 	f.Want(r.areOwnItems(items), "purge.not_items", r.id())
 	whole := len(p.GetClassifiedItems()) > 0 && f.Check("purge_whole", false)
+	giveUp := f.Check("purge_give_up", false)
 	if f.Confirm("final"); !f.Accepted() {
 		return nil
 	}
-	return r.done(failure(r.Purges.Approve(r.Ctx, &nodepb.ApprovePurgeRequest{Number: r.id(), Id: seen, Items: items, Whole: whole})))
+	return r.done(failure(r.Purges.Approve(r.Ctx, &nodepb.ApprovePurgeRequest{Number: r.id(), Id: seen, Items: items, Whole: whole, GiveUp: giveUp})))
 }
 
 func showPurge(r *Request) error {

@@ -130,7 +130,7 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 			return nil, err
 		}
 	}
-	if p.rec, err = k.find(p.id.Record); err != nil {
+	if p.rec, err = k.find(p.id); err != nil {
 		return nil, err
 	}
 
@@ -138,14 +138,16 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	if p.name = p.rec.GetNumber(); p.id.Ordinal != 0 {
 		describe, label, p.name = k.item, t.Text("web.item"), item.ID{Record: p.name, Ordinal: p.id.Ordinal}.String()
 	}
-	hidden, _ := k.c.Keys.OpenRecord(p.rec) // no code matches without its seed
-	if code := typed.Code(q.Code); (len(q.Proof) == 0 || code != "") && !certificate.MatchesCode(hidden.Seed, p.name, code) {
+	if code := typed.Code(q.Code); (len(q.Proof) == 0 || code != "") && !k.matchesCode(p, code) {
 		return nil, ErrNoMatch
 	}
 	if p.id.Ordinal != 0 {
 		if p.now, err = k.c.Lists.Now(ctx, p.rec, p.id.Ordinal); err != nil {
 			return nil, err
 		}
+	}
+	if err := k.followSpared(&p); err != nil {
+		return nil, err
 	}
 
 	authority, _ := k.c.Info.NamesOf(p.rec)
@@ -179,9 +181,10 @@ func (k *Checker) confirm(ctx context.Context, raw []byte) (*verification.Proof,
 	return proof, err
 }
 
-func (k *Checker) find(number string) (*registrypb.Record, error) {
-	rec, err := k.c.Ledger.State().RecordByNumber(number)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && recordinfo.StandingOf(rec).Withheld() {
+func (k *Checker) find(id item.ID) (*registrypb.Record, error) {
+	rec, err := k.c.Ledger.State().RecordByNumber(id.Record)
+	isWithheld := err == nil && recordinfo.StandingOf(rec).Withheld() && recordinfo.PresentID(k.c.Ledger.State(), id) == id
+	if errors.Is(err, registry.ErrNotFound) || isWithheld {
 		return nil, ErrNoMatch
 	}
 	return rec, err
@@ -402,7 +405,7 @@ func (k *Checker) noteLaterCorrection(p paper, v *certificate.VerifiedItem, a *A
 	if v.Correction != nil {
 		shown = v.Correction.Seq
 	}
-	at, err := k.c.Lists.CorrectedAfter(p.rec, v.ID.Ordinal, shown)
+	at, err := k.c.Lists.CorrectedAfter(p.rec, p.id.Ordinal, shown)
 	if at != 0 {
 		day := registry.FormatTime(at)[:len(time.DateOnly)]
 		a.Facts = append(a.Facts, certificate.Row{Name: p.t.Text("item.correction"), Value: p.t.Text("item.corrected_later", "date", day)})

@@ -35,7 +35,7 @@ func (g *grant) namesItems() bool {
 func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*grant, []*itemlist.Current, error) {
 	restore := &nodepb.RestoreRequest{Use: req.GetUse(), Reason: req.GetReason()}
 	if len(req.GetIds()) > 0 || req.GetUse() == "" {
-		restore.Selection = &nodepb.Selection{Items: req.GetIds()}
+		restore.Selection = &nodepb.Selection{Items: recordinfo.PresentIDs(s.ledger.State(), req.GetIds()...)}
 	}
 	g, err := s.anyGrant(ctx, restore)
 	if err != nil {

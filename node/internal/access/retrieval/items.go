@@ -33,9 +33,13 @@ func (s *Service) recordOf(ctx context.Context, text string) (item.ID, *registry
 	if err != nil {
 		return id, nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
+	id = s.PresentID(id)
 	rec, err := s.recordWithItems(ctx, id.Record)
 	return id, rec, err
 }
+
+// PresentID is [recordinfo.PresentID] for the present state.
+func (s *Service) PresentID(id item.ID) item.ID { return recordinfo.PresentID(s.ledger.State(), id) }
 
 // recordWithItems returns a record if the caller may read its items.
 func (s *Service) recordWithItems(ctx context.Context, number string) (*registrypb.Record, error) {

@@ -17,6 +17,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -157,6 +158,9 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	stale, err := s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
 	if err != nil {
 		return nil, err
+	}
+	if selection := req.GetSelection(); !byUnit && selection != nil { // a unit has signed its IDs
+		selection.Items = recordinfo.PresentIDs(s.ledger.State(), selection.GetItems()...)
 	}
 	a := &asked{by: by, seed: make([]byte, tlog.SeedSize), request: req, stale: stale}
 	rand.Read(a.seed)

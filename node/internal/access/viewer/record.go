@@ -165,6 +165,10 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
+	if id, err := item.ParseID(req.GetItem()); err == nil && id.Record == req.GetNumber() && req.GetPath() == "" {
+		id = s.c.Retrieval.PresentID(id)
+		req.Number, req.Item = id.Record, id.String()
+	}
 	rec, hidden, err := s.record(ctx, req.GetNumber())
 	if err != nil {
 		return nil, err

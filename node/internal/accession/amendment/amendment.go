@@ -11,6 +11,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/continuity"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -68,7 +69,7 @@ func outcomeFor(old *registrypb.Record) string {
 // before the import.
 func (s *Service) MayAccept(sub *intake.Submission, officer identity.Subject) error {
 	for i := range sub.Records {
-		if sub.Records[i].Amends == "" {
+		if sub.Records[i].Amends == "" || recordinfo.IsRemainder(sub.Batch) {
 			continue
 		}
 		old, err := s.c.Ledger.State().RecordByNumber(sub.Records[i].Amends)
@@ -95,11 +96,7 @@ func (s *Service) Sign(keys *keyring.SigningKeys, id digest.Digest, sub *intake.
 	if err != nil {
 		return nil, err
 	}
-	registrant, err := state.Registrant(sub.Registrant)
-	if err != nil {
-		return nil, err
-	}
-	old, err := state.MayAmend(registrant, sub.Records[ordinal].Amends)
+	old, err := s.amendedBy(sub, ordinal)
 	if err != nil {
 		return nil, err
 	}
@@ -112,6 +109,19 @@ func (s *Service) Sign(keys *keyring.SigningKeys, id digest.Digest, sub *intake.
 	statement := tlog.SupersessionStatement(network.GetOrigin(), old.GetNumber(), old.GetSeq(), id.Hex()+"/"+strconv.Itoa(ordinal))
 	out.Signature, err = keys.SignFor(state, state.Size(), statement)
 	return out, err
+}
+
+// amendedBy returns the record that one of a submission may take the place of. The centre's own remainder needs no unit's right.
+func (s *Service) amendedBy(sub *intake.Submission, ordinal int) (*registrypb.Record, error) {
+	state := s.c.Ledger.State()
+	if recordinfo.IsRemainder(sub.Batch) {
+		return state.RecordByNumber(sub.Records[ordinal].Amends)
+	}
+	registrant, err := state.Registrant(sub.Registrant)
+	if err != nil {
+		return nil, err
+	}
+	return state.MayAmend(registrant, sub.Records[ordinal].Amends)
 }
 
 func commandOf(c *registrypb.ChangeLeftOut) *registrypb.Command {

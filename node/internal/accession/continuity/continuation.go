@@ -64,6 +64,9 @@ func (s *Service) Submitted(ctx context.Context, id digest.Digest, sub *intake.S
 		}
 	}
 	a.lines = sync.OnceValues(func() ([]*item.Item, error) { return s.SubmittedLines(ctx, id, sub, record) })
+	if recordinfo.IsRemainder(sub.Batch) {
+		return c, s.pairRemainder(ctx, a, sub, c)
+	}
 	return c, s.decide(ctx, a, c)
 }
 

@@ -9,6 +9,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -112,30 +113,27 @@ func (s *Service) keptItemsOf(rec *registrypb.Record) (all []*Earlier, _ error) 
 	return all, nil
 }
 
-// ToKeep returns by ordinal what the purge of a record has to keep, so that its items can be continued. An item that staff have never
-// worked on needs nothing.
+// ToKeep returns by ordinal what the purge of a record has to keep for the later versions of its items, and for their printed proofs.
 func (s *Service) ToKeep(ctx context.Context, rec *registrypb.Record) (map[int]itemlist.Kept, error) {
-	lineage := s.c.Ledger.State().Lineage()
-	whole := registry.Version{Record: rec}
-	if rec.GetCorrections() == 0 && len(rec.GetScans()) == 0 && lineage.KeptUntil(whole) == 0 && lineage.Inherited(rec) == 0 {
-		return nil, lineage.Err()
-	}
-
 	items, err := s.itemsOf(ctx, rec)
+	if err != nil || len(items) == 0 {
+		return nil, err
+	}
+	hidden, err := s.c.Keys.OpenRecord(rec)
 	if err != nil {
 		return nil, err
 	}
 
 	kept := map[int]itemlist.Kept{}
 	for _, e := range items {
-		if e.Destroyed() || !e.isWorkedOn() && lineage.KeptUntil(e.Version) == 0 && len(lineage.Later(e.Version)) == 0 {
+		if e.Destroyed() {
 			continue
 		}
 		marks, err := json.Marshal(e.marks)
 		if err != nil {
 			return nil, err
 		}
-		kept[e.Ordinal] = itemlist.Kept{Marks: marks, Work: e.work}
+		kept[e.Ordinal] = itemlist.Kept{Marks: marks, Work: e.work, Code: certificate.VerificationCode(hidden.Seed, e.ID().String())}
 	}
-	return kept, lineage.Err()
+	return kept, nil
 }

@@ -38,7 +38,7 @@ func (c *Continuation) links(pairs []Pair) (links []*registrypb.ItemLink) {
 func (p Pair) link(line *item.Item) *registrypb.ItemLink {
 	l := &registrypb.ItemLink{
 		Other: p.Record.GetSeq(), First: uint32(p.Line), OtherFirst: uint32(p.Ordinal), Count: 1, Guessed: p.Guessed, Replaces: p.Replaces,
-		SameFiles: p.Current != nil && itemlist.SameContent(p.Current.SourceFiles(), line.Files),
+		SameFiles: p.moved || p.Current != nil && itemlist.SameContent(p.Current.SourceFiles(), line.Files),
 	}
 	l.Closed, l.Extended, l.Tightened = p.compare(line)
 	return l

@@ -16,6 +16,8 @@ type Pair struct {
 	Guessed  bool // only restrictions pass on
 	Replaces bool // the earlier item leaves the holdings
 	Unsure   bool // an officer may say that the guess is right
+
+	moved bool // into a remainder, with all its scans
 }
 
 // match decides which of some items, the newest first, each line continues. The pairs are in the order of the lines, and a line's best

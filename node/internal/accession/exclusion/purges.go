@@ -72,7 +72,10 @@ func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record) err
 	stored, err := s.storedTags(ctx, rec)
 	switch {
 	case err == nil:
-		e.tags, e.note.Complete = slices.Concat(stored, imported), true
+		if e.tags, err = s.withoutSpared(ctx, rec, slices.Concat(stored, imported), imported); err != nil {
+			return err
+		}
+		e.note.Complete = true
 	case storage.NotDestroyed(rec) != nil || errors.Is(filestore.Unreadable(err), rpc.ErrLost):
 		e.tags, e.note.Complete = imported, len(imported) > 0
 		if err := s.addCatalogued(ctx, e); err != nil {

@@ -15,7 +15,7 @@ import (
 
 func (d *Pipeline) originOf(sub *intake.Submission) itemlist.Origin {
 	unit, _ := d.ledger.State().Unit(sub.Registrant) // it only supplies a default
-	return itemlist.Origin{UnitFonds: unit.GetFonds(), Imported: recordinfo.IsImport(sub.Batch)}
+	return itemlist.Origin{UnitFonds: unit.GetFonds(), Imported: d.hasImportedItems(sub)}
 }
 
 // survey gives visit the items of a record in the quarantine.

@@ -16,7 +16,7 @@ import (
 
 // keptOut returns the files of a unit's delivery that the centre has purged, refused or confirmed as classified. An import compares its own.
 func (d *Pipeline) keptOut(ctx context.Context, id digest.Digest, sub *intake.Submission) ([]fournature.KeptOutFile, error) {
-	if d.exclusions == nil || recordinfo.IsImport(sub.Batch) || recordinfo.IsOwnConversion(sub) {
+	if d.exclusions == nil || recordinfo.IsImport(sub.Batch) || recordinfo.IsOwnConversion(sub) || recordinfo.IsRemainder(sub.Batch) {
 		return nil, nil
 	}
 	return d.exclusions.InDelivery(ctx, sub, d.opener(id))

@@ -87,6 +87,8 @@ func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error
 		c.Converts, statement = source.Item.Record, registry.ConversionStatement(c.GetSubmission(), source.Item.Record)
 	} else if _, x := recordinfo.ImportOf(batch); x != nil {
 		c.Import, statement = x, registry.ImportStatement(c.GetSubmission(), x)
+	} else if number := c.GetRemainderOf(); number != "" {
+		statement = registry.RemainderStatement(c.GetSubmission(), number)
 	} else if x := c.GetScanOf(); x != nil {
 		statement = registry.ScanStatement(c.GetSubmission(), x)
 	} else {
@@ -139,5 +141,5 @@ func (d *Pipeline) notScanOfEnded(sub *intake.Submission) error {
 }
 
 func isOwn(sub *intake.Submission) bool {
-	return recordinfo.IsOwnConversion(sub) || recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch)
+	return recordinfo.IsOwnConversion(sub) || recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch) || recordinfo.IsRemainder(sub.Batch)
 }

@@ -604,7 +604,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	} else if len(state.Carriers) > 0 {
 		p.Readings = append(p.Readings, fournature.CarrierReading(state.Carriers))
 	}
-	if recordinfo.IsImport(sub.Batch) {
+	if recordinfo.IsImport(sub.Batch) || recordinfo.IsRemainder(sub.Batch) {
 		dropArtefacts(p.Readings)
 	}
 	p.OCR, p.Scans, p.ScanPages, p.ScanSearched = d.usesOCR(sub), scans.held, scans.pages, scans.coverage.searched
@@ -657,6 +657,9 @@ var errChanged = errors.New("the submission has changed meanwhile")
 
 // DecideByPolicy accepts an inspected submission if the auto-approval policy covers it.
 func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, state intake.State) error {
+	if recordinfo.IsRemainder(sub.Batch) {
+		return d.acceptRemainder(id, state)
+	}
 	if state.OfficerOnly || d.isRestricted() || isOwn(sub) {
 		return nil
 	}

@@ -94,7 +94,7 @@ type scanFindings struct {
 }
 
 func (d *Pipeline) usesOCR(sub *intake.Submission) bool {
-	return d.OCR != nil && !recordinfo.IsOwnConversion(sub)
+	return d.OCR != nil && !recordinfo.IsOwnConversion(sub) && !recordinfo.IsRemainder(sub.Batch)
 }
 
 // readScans has OCR read the heads of each item's first two pages, or of all. After errTurnOver, a failure or a restart it continues from

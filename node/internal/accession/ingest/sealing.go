@@ -102,7 +102,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	command := &registrypb.RegisterSubmission{
 		Submission: a.ID.Bytes(), Authority: d.cfg.Centre, Registrant: a.Sub.Registrant,
 		ReceivedAtMillis: a.State.ReceivedAt.UnixMilli(), Class: own.Class, RegistrantSignature: a.Signature, Vkey: a.keys.VKey,
-		Series: a.Sub.Series,
+		Series: a.Sub.Series, RemainderOf: recordinfo.RemainderOf(a.Sub.Batch),
 	}
 	if command.ScanOf, err = recordinfo.ScanOf(state, a.Sub); err != nil {
 		return nil, err
@@ -191,14 +191,21 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 			return nil, bag, fmt.Errorf("retention of its items: %w", err)
 		}
 	}
-	if recordinfo.IsScan(a.Sub.Batch) { // their items have the deadlines
+	blocked, err := d.remainderOf(a.Sub)
+	if err != nil {
+		return nil, bag, err
+	}
+	if err := d.sealOrigin(blocked, continued, hidden); err != nil {
+		return nil, bag, err
+	}
+	if recordinfo.IsScan(a.Sub.Batch) || blocked.GetScanOf() != nil { // their items have the deadlines
 		terms = intake.Terms{}
 	}
 	hidden.SealTerms(rec, terms)
 	if itemlist.MayHideTermCodes(rec.Metadata) {
 		hidden.Fields[keyring.SealedByItem] = keyring.TermsUnchecked
 	}
-	contents, imported := &item.Contents{}, recordinfo.IsImport(a.Sub.Batch)
+	contents, imported := &item.Contents{}, d.hasImportedItems(a.Sub)
 	var tags []byte
 	surveyed := 0
 	err = d.survey(ctx, a.ID, a.Sub, ordinal, func(it *item.Item) {

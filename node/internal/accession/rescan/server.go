@@ -35,6 +35,7 @@ func (s Server) Add(stream nodepb.ItemScans_AddServer) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
+	id = recordinfo.PresentID(s.c.Ledger.State(), id)
 	scan, sizes := Scan{Ordinal: id.Ordinal, Replaces: req.GetReplaces()}, map[string]int64{}
 	for i, f := range req.GetFiles() {
 		sha256, sm3, err := parseDigests(f.GetSha256(), f.GetSm3())

@@ -83,6 +83,10 @@ func (s *Service) holdings() (all []held, err error) {
 			earlier, failed := s.assignedWith(h)
 			all, err = append(all, earlier...), errors.Join(err, failed)
 		}
+		if len(h.transfer.GetSteps()) > 0 { // that of an imported record is among the imported ones
+			later, failed := s.remaindersOf(h)
+			all, err = append(all, later...), errors.Join(err, failed)
+		}
 	}
 	slices.SortFunc(all, func(a, b held) int { return cmp.Compare(a.GetSeq(), b.GetSeq()) })
 	return slices.CompactFunc(all, func(a, b held) bool { return a.GetSeq() == b.GetSeq() }), err

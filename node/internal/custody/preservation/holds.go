@@ -113,6 +113,7 @@ func (s *Service) toHold(ctx context.Context, req *nodepb.HoldRecordRequest) (v 
 
 	number := req.GetNumber()
 	if id, err := item.ParseID(number); err == nil {
+		id = recordinfo.PresentID(s.ledger.State(), id)
 		number, v.Ordinal = id.Record, id.Ordinal
 	}
 	if by, why, err = reasoned(ctx, req.GetReason()); err == nil {

@@ -18,8 +18,6 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// A purge always takes the whole record. If officers name its classified items, staff's work on the others is kept for their return.
-
 // maxClassified bounds the items of one request.
 const maxClassified = 1000
 
@@ -78,8 +76,13 @@ func (s *Service) nameItems(ctx context.Context, number string, ids []string) er
 		return message.New("purge.items_approved", "record", number).Wrap(rpc.ErrState)
 	}
 
-	c := &registrypb.KeepWork{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: p.GetBlock().GetId(), Classified: ordinals}
-	return s.c.Ledger.Restrict(ctx, registry.Restriction{Subject: rec.GetNumber(), Command: &registrypb.Command{Kind: &registrypb.Command_KeepWork{KeepWork: c}}})
+	return s.c.Ledger.Restrict(ctx, s.naming(rec, p.GetBlock().GetId(), ordinals))
+}
+
+// naming returns the restriction that names classified items of a record under a block.
+func (s *Service) naming(rec *registrypb.Record, block []byte, ordinals []uint32) registry.Restriction {
+	c := &registrypb.KeepWork{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: block, Classified: ordinals}
+	return registry.Restriction{Subject: rec.GetNumber(), Command: &registrypb.Command{Kind: &registrypb.Command_KeepWork{KeepWork: c}}}
 }
 
 func includes(all, some []uint32) bool {
@@ -101,12 +104,19 @@ func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *regis
 		return err
 	case !approved && !includes(ordinals, p.GetClassified()):
 		return message.New("purge.items_differ", "record", rec.GetNumber()).Wrap(rpc.ErrState)
-	case len(ordinals) == 0:
+	case len(ordinals) == 0 && !(approved && req.GetGiveUp() && registry.KeepsWork(p)):
 		return nil
-	case approved:
-		return s.classify(ctx, p, ordinals)
 	}
-	return s.keep(ctx, p, ordinals)
+
+	givenUp, err := s.settleInseparable(ctx, rec, p, ordinals, req.GetGiveUp())
+	if err != nil {
+		return err
+	}
+	c := &registrypb.KeepWork{Classified: ordinals, GivenUp: givenUp}
+	if p.GetApproval() != nil {
+		return s.proposeWork(ctx, p, c)
+	}
+	return s.keep(ctx, p, c)
 }
 
 // releaseScans ends the blocks of spared scans whose items have come in again, and approves the purges of those that no item needs any
@@ -166,9 +176,7 @@ func (s *Service) notSpared(scans *registrypb.Record) error {
 // addWork says what becomes of staff's work on a record. p is nil before its block.
 func (s *Service) addWork(v *nodepb.RecordPurge, rec *registrypb.Record, p *registrypb.Purge) (err error) {
 	v.KeepsWork, v.NamedLater = registry.KeepsWork(p), p.GetLaterErasures() > 0 && len(p.GetClassified()) > 0
-	for _, ordinal := range p.GetClassified() {
-		v.ClassifiedItems = append(v.ClassifiedItems, item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}.String())
-	}
+	v.ClassifiedItems = idsOf(rec, p.GetClassified())
 	x, err := s.spared(rec)
 	if v.Spared = x.kept; err != nil {
 		return err

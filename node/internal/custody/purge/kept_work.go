@@ -20,8 +20,8 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// A purge deletes a record's lists, so the registry keeps the work on its other items. Their scans stay where they are, blocked
-// until an item comes in again.
+// A purge deletes a record's lists, so the registry keeps the work on its other items. The scans of one that was given up
+// stay where they are, blocked until it comes in again.
 
 // derivedBlockID returns the ID of the block that a scan or conversion, at some position, gets with that of its original.
 func derivedBlockID(original *registrypb.Purge, seq uint64) []byte {
@@ -40,8 +40,9 @@ func (s *Service) proposeWork(ctx context.Context, p *registrypb.Purge, c *regis
 	return err
 }
 
-// keep registers the work on all items of a blocked record but the classified ones. It comes before the approval, and may be repeated.
-func (s *Service) keep(ctx context.Context, p *registrypb.Purge, classified []uint32) error {
+// keep registers the work on all items of a blocked record but the classified ones, which c names. It comes before the approval, and may
+// be repeated.
+func (s *Service) keep(ctx context.Context, p *registrypb.Purge, c *registrypb.KeepWork) error {
 	rec, err := s.c.Ledger.State().BehindBlock(p.GetBlock().GetSeq())
 	if err != nil {
 		return err
@@ -52,7 +53,7 @@ func (s *Service) keep(ctx context.Context, p *registrypb.Purge, classified []ui
 		return err
 	}
 
-	c, sizeBytes := &registrypb.KeepWork{Classified: classified}, 0
+	classified, sizeBytes := c.GetClassified(), proto.Size(c)
 	for _, ordinal := range slices.Sorted(maps.Keys(all)) {
 		if slices.Contains(classified, uint32(ordinal)) || slices.Contains(rec.GetPassedOn(), uint32(ordinal)) {
 			continue
@@ -201,7 +202,7 @@ func (s *Service) countWork(rec *registrypb.Record, p *registrypb.Purge) (lost, 
 	for _, scans := range records {
 		for i, ordinal := range scans.Items {
 			if ordinal != 0 && registry.ItemDestroyedAt(scans.Record, i+1) == 0 {
-				ifLost[hasClassified(scans, p)].Scans++
+				ifLost[isClassified(p, uint32(ordinal))].Scans++
 			}
 		}
 	}

@@ -60,6 +60,13 @@ func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 			next = lookAgain
 			continue
 		}
+		if err := s.checkMoved(ctx, p, rec); err != nil { // it holds up no other purge in its repository
+			if s.noteWait(rec.GetSeq(), err); !errors.Is(err, errWaits) {
+				failed = append(failed, message.New("about.record", "record", rec.GetNumber()).Wrap(err))
+			}
+			next = lookAgain
+			continue
+		}
 		if err = busy[rec.GetRepository()]; err == nil {
 			err = s.orderUnlessAsked(ctx, p, rec)
 		}

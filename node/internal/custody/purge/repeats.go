@@ -9,9 +9,9 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// mayRepeat returns the records that may have the pages of a version: its other versions, whatever may continue one of them, and for a
+// mayRepeat returns the lines that may have the pages of a version: its other versions, whatever may continue one of them, and for a
 // scan the later scans of its item, since a change of one page copies the others.
-func mayRepeat(state *registry.State, lineage *registry.Lineage, v registry.Version) (all []*registrypb.Record, _ error) {
+func mayRepeat(state *registry.State, lineage *registry.Lineage, v registry.Version) ([]registry.Version, error) {
 	later, err := laterRecords(state, lineage, v.Record)
 	if err != nil {
 		return nil, err
@@ -22,18 +22,16 @@ func mayRepeat(state *registry.State, lineage *registry.Lineage, v registry.Vers
 	for _, rec := range later {
 		versions = append(versions, mayContinue(lineage, rec, versions)...)
 	}
-	for _, other := range versions {
-		all = append(all, other.Record)
-	}
 
 	for _, scanned := range lineage.Scanned(v) {
 		for _, scans := range lineage.Scans(scanned.Record) {
-			if scans.Record.GetSeq() > v.Record.GetSeq() && slices.Contains(scans.Items, scanned.Ordinal) {
-				all = append(all, scans.Record)
+			place := slices.Index(scans.Items, scanned.Ordinal) + 1
+			if place > 0 && lineage.FirstPosition(scans.Record) > lineage.FirstPosition(v.Record) {
+				versions = append(versions, registry.Version{Record: scans.Record, Ordinal: place})
 			}
 		}
 	}
-	return all, nil
+	return versions, nil
 }
 
 // laterRecords returns those that link to a record or amend it, and so on, oldest first.

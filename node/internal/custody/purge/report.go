@@ -5,6 +5,7 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,8 @@ type report struct {
 	Later     page.Later
 	Figures   recordinfo.Figures
 	Authority string // of the record; a successor may sign this copy
+
+	RemainderBlocked bool // for items that were named later
 
 	divisions *registry.DivisionTable
 }
@@ -77,6 +80,10 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	state := s.c.Ledger.State()
 	r := &report{Catalogue: texts, Purge: v, divisions: state.Divisions()}
 	r.Figures = s.c.Records.KeptFigures(rec.GetSeq())
+	lineage := state.Lineage()
+	if r.RemainderBlocked = slices.ContainsFunc(lineage.Remainders(rec), registry.Blocked); lineage.Err() != nil {
+		return nil, lineage.Err()
+	}
 	r.Authority, _, _ = strings.Cut(v.GetNumber(), "-")
 	_, r.Later = handover.CentreAt(r.divisions, r.Authority, v.GetBlockedAtMillis())
 	r.Later = append(r.Later, page.Event{At: time.Now(), Kind: "printed", Subject: call.AccountOf(rpc.CallerOf(ctx).Subject)})

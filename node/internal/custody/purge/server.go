@@ -118,7 +118,14 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.block(ctx, rec, reason)
+	if len(req.GetItems()) == 0 {
+		if err := s.notOnlyForItems(rec); err != nil {
+			return nil, err
+		}
+	}
+
+	// A mistyped item leaves the whole record blocked, and the officer may put it right.
+	c, err := s.block(ctx, rec, reason, len(req.GetItems()) > 0)
 	if err != nil {
 		return nil, err
 	}
@@ -131,8 +138,8 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 	return s.Show(ctx, &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
 }
 
-// block returns the caller's block of a record.
-func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason string) (_ *registrypb.BlockRecord, err error) {
+// block returns the caller's block of a record. See [Service.isForItems].
+func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason string, forItems bool) (_ *registrypb.BlockRecord, err error) {
 	if title, _, _ := recordinfo.TitleOf(s.c.Keys, rec); title != "" { // the reason outlives the purge
 		reason = strings.ReplaceAll(reason, title, "……")
 	}
@@ -146,6 +153,9 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 	}
 	hidden.Fields[recordinfo.SealedFigures] = string(figures)
 	hidden.Fields[keyring.HiddenEnteredAt] = fmt.Sprint(s.c.Ledger.Now().UnixMilli())
+	if forItems {
+		hidden.Fields[sealedForItems] = "true"
+	}
 	c := &registrypb.BlockRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: make([]byte, tlog.SeedSize)}
 	rand.Read(hidden.Seed)
 	rand.Read(c.Id)
@@ -185,7 +195,13 @@ func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*
 	if err := s.keepWork(ctx, rec, p, req); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.blockRelatives(ctx, rec), s.decideConversions(ctx, p, by, "")); err != nil { // the block may have been cut short
+	if p, err = s.c.Ledger.State().Purge(rec.GetSeq()); err != nil { // with the items that she has named
+		return nil, err
+	}
+	if err := s.blockRelatives(ctx, rec); err != nil { // the block may have been cut short
+		return nil, err
+	}
+	if err := s.decideConversions(ctx, p, by, ""); err != nil {
 		return nil, err
 	}
 	return s.propose(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
@@ -271,7 +287,11 @@ func (s Server) Show(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb
 	if err != nil {
 		return nil, err
 	}
-	return s.view(ctx, rec, p)
+	v, err := s.view(ctx, rec, p)
+	if err == nil {
+		s.addPlan(ctx, v, rec, p)
+	}
+	return v, err
 }
 
 // NotInBackup returns an error matching [registry.ErrBlocked] if a repository, as it is after a manifest, may hold a blocked record.

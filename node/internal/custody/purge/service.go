@@ -6,6 +6,7 @@
 package purge
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/accession/remainder"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemindex"
@@ -58,17 +60,23 @@ type Config struct {
 	Exclusions   *exclusion.Service
 	Preservation *preservation.Service
 	Continuity   *continuity.Service
+	Remainders   *remainder.Service
 
+	// CarryOpenings gives a remainder the decisions on opening that its items have had.
+	CarryOpenings  func(ctx context.Context, remainder *registrypb.Record) error
 	ForgetCarriers func() // drops decrypted carrier reports, whose faults may name files
 }
 
 // Service orders this centre's purges, and carries out those of all centres here. It is safe for concurrent use.
 type Service struct {
 	approved registry.Memo[[]*registrypb.Purge]
-	released registry.Memo[struct{}] // see [Service.releaseScans]
+	named    registry.Memo[[]*registrypb.Purge] // see [Service.moveAll]
+	released registry.Memo[struct{}]            // see [Service.releaseScans]
 
 	c     Config
 	asked map[string]request // by block; only the job that orders uses it
+
+	carried sync.Map // positions of the remainders that have got their openings since the start
 
 	mu    sync.Mutex       // guards waits, held for an instant
 	waits map[uint64]error // why an approved purge is not ordered yet, by the record's position
@@ -93,6 +101,10 @@ func (s *Service) Jobs() []job.Job {
 		{
 			Name: "purge-erase", Changed: s.c.Ledger.Changed, Pause: lookAgain, Retry: job.Backoff{First: lookAgain, Max: 5 * time.Minute},
 			Failure: job.Warn("a purged record is not erased from this centre's files yet"), Run: e.run,
+		},
+		{
+			Name: "purge-remainders", Changed: s.c.Ledger.Changed, Every: time.Minute, Pause: lookAgain, Retry: job.Backoff{First: lookAgain, Max: 5 * time.Minute},
+			Failure: job.Warn("the other items of a blocked record are not registered again yet"), Run: job.Plain(s.moveAll),
 		},
 	}
 }

@@ -94,6 +94,9 @@ func (s *Service) sealSharing(ctx context.Context, p *registrypb.Purge, rec *reg
 		}
 	}
 	delete(x.Links, rec.GetNumber())
+	for _, r := range s.c.Ledger.State().Lineage().Remainders(rec) { // the report names them as what they are
+		delete(x.Links, r.GetNumber())
+	}
 	text, err := json.Marshal(x)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package purge
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -57,7 +58,7 @@ func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registryp
 		UnblockedBy: s.field(p.GetUnblocking().GetSealed(), keyring.HiddenDecidedBy), UnblockedAtMillis: p.GetUnblockedAtMillis(),
 		PurgedAtMillis: p.GetPurgedAtMillis(), Pending: s.isPending(rec, p),
 	}
-	if err := s.addWork(v, rec, p); err != nil {
+	if err := errors.Join(s.addWork(v, rec, p), s.addRemainders(v, rec, p)); err != nil {
 		return nil, err
 	}
 	// Without its repository's events: the recovery of a centre restores those, and gives nothing out.

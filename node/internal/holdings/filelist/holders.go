@@ -44,7 +44,7 @@ type Claim struct {
 // ClaimOf returns that of a submission's record.
 func ClaimOf(sub *intake.Submission, record int) Claim {
 	r := &sub.Records[record]
-	return Claim{Registrant: sub.Registrant, Imported: recordinfo.IsImport(sub.Batch), original: cmp.Or(r.Amends, r.Converts), series: sub.Series}
+	return Claim{Registrant: sub.Registrant, Imported: recordinfo.IsImport(sub.Batch), original: cmp.Or(r.Amends, r.Converts, recordinfo.RemainderOf(sub.Batch)), series: sub.Series}
 }
 
 // Holder is what has a code. The zero value says that it is free.

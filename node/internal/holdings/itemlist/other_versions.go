@@ -155,14 +155,16 @@ func (e *Entry) Work() Work { return WorkOf(e.ID, e.Registered(), e.Item) }
 type Kept struct {
 	Marks json.RawMessage `json:"marks"` // by which the item is recognised when it comes in again
 	Work  []Work          `json:"corrections,omitempty"`
+	Code  string          `json:"code,omitempty"` // on the item's printed proof
 }
 
-// KeptOf returns by ordinal what the purge of the record at a position keeps.
-func (l *Lists) KeptOf(seq uint64) (map[int]Kept, error) {
+// KeptOf returns by ordinal what the purge of the record at a position keeps of some items, or of all.
+func (l *Lists) KeptOf(seq uint64, ordinals ...int) (map[int]Kept, error) {
 	entries, err := l.ledger.State().KeptWork(seq)
 	all := map[int]Kept{}
 	for _, x := range entries {
-		if len(x.GetSealed()) == 0 {
+		isWanted := len(ordinals) == 0 || slices.Contains(ordinals, int(x.GetOrdinal()))
+		if len(x.GetSealed()) == 0 || !isWanted {
 			continue
 		}
 
@@ -180,6 +182,11 @@ func (l *Lists) KeptOf(seq uint64) (map[int]Kept, error) {
 }
 
 func (l *Lists) keptWorks(seq uint64) (works, error) {
+	version := listVersion{fmt.Sprint("kept ", seq), l.ledger.State().Revision(registry.PurgesRevision)}
+	if known, ok := l.works.get(version); ok {
+		return known, nil
+	}
+
 	kept, err := l.KeptOf(seq)
 	if IsGone(err) {
 		return nil, nil
@@ -188,6 +195,9 @@ func (l *Lists) keptWorks(seq uint64) (works, error) {
 	all := works{}
 	for ordinal, x := range kept {
 		all[ordinal] = x.Work
+	}
+	if err == nil {
+		l.works.put(version, all)
 	}
 	return all, err
 }

@@ -96,6 +96,10 @@ func scanOf(e *Entry) Rendition {
 
 // replace reports whether one of the scans takes the place of the files of the record at a position.
 func (s itemScans) replace(files uint64) bool {
+	// A remainder keeps the place of its scans, although its own position is later.
+	if at := slices.IndexFunc(s.read, func(r Rendition) bool { return r.Record.GetSeq() == files }); at >= 0 {
+		return slices.ContainsFunc(s.read[at+1:], func(r Rendition) bool { return r.Replaces })
+	}
 	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > files }
 	return slices.Contains(s.passedOver, files) || slices.ContainsFunc(s.read, replaces)
 }

@@ -25,6 +25,12 @@ type Now struct {
 func (l *Lists) Now(ctx context.Context, rec *registrypb.Record, ordinal int) (Now, error) {
 	lineage := l.ledger.State().Lineage()
 	v := registry.Version{Record: rec, Ordinal: ordinal}
+	if present, spared, err := l.ledger.State().Spared(v); err != nil {
+		return Now{}, err
+	} else if spared {
+		return l.nowOfSpared(ctx, lineage, v, present)
+	}
+
 	now, newest := Now{Standing: recordinfo.ItemStanding(rec, ordinal)}, lineage.Newest(v)
 	if now.Standing.Gone() || now.Standing.Withheld() {
 		return now, nil

@@ -141,7 +141,8 @@ func EndedScans(state *registry.State, rec *registrypb.Record) (map[int]*registr
 	lineage, newest := state.Lineage(), map[int]*registrypb.Notice{}
 	for _, scans := range lineage.Scans(rec) {
 		for i, ordinal := range scans.Items {
-			if n := scans.Record.GetEnded(); ordinal != 0 && !scans.Counts(i+1) && n.GetSeq() > newest[ordinal].GetSeq() {
+			hasMoved := len(lineage.Later(registry.Version{Record: scans.Record, Ordinal: i + 1})) > 0 // into a remainder
+			if n := scans.Record.GetEnded(); ordinal != 0 && !scans.Counts(i+1) && !hasMoved && n.GetSeq() > newest[ordinal].GetSeq() {
 				newest[ordinal] = n
 			}
 		}
