@@ -60,6 +60,7 @@ func (t *tx) cancelRecord(c *registrypb.CancelRecord) Result {
 		Kind: uint32(tlog.LeafCancellation), Authority: c.GetAuthority(), Seed: prepared.GetSeed(), Signature: c.GetSignature(),
 		Hidden: [][]byte{prepared.GetReason(), prepared.GetPreparedBy(), c.GetDecidedBy()}, Sealed: c.GetSealed(),
 	})
+	t.undoAmendment(r)
 	return Result{}
 }
 

@@ -20,7 +20,7 @@ func ConversionStatement(submission []byte, original string) []byte {
 	return Lines("dengbei/conversion-submission/v1", [2]string{"submission", hex.EncodeToString(submission)}, [2]string{"converts", original})
 }
 
-// mayConvert lets an authority add to a registrant's records only the conversion of one that is in force.
+// mayConvert lets an authority add to a registrant's records only the conversion of one that has items in force.
 func (t *tx) mayConvert(c *registrypb.RegisterSubmission) Result {
 	if c.GetConverts() == "" {
 		return Result{}
@@ -36,7 +36,8 @@ func (t *tx) mayConvert(c *registrypb.RegisterSubmission) Result {
 	if original.GetAuthority() != c.GetAuthority() || original.GetRegistrant() != c.GetRegistrant() {
 		return refuse(RejectUnknownRecord, "submission %x converts %s", c.GetSubmission(), c.GetConverts())
 	}
-	if !Convertible(original) {
+	endedUnnoticed := original.GetEnded() != nil && !c.GetOfAmended() // release 0.6 refuses that too
+	if endedUnnoticed || !Convertible(original) {
 		return refuse(RejectCancelled, "submission %x converts %s, which is not in force", c.GetSubmission(), c.GetConverts())
 	}
 	return Result{}
@@ -45,5 +46,5 @@ func (t *tx) mayConvert(c *registrypb.RegisterSubmission) Result {
 // Convertible reports whether a record's authority may convert its items. A version of a series is left alone: its conversion would outlive
 // the retention rule.
 func Convertible(r *registrypb.Record) bool {
-	return r.GetEnded() == nil && r.GetDestroyedAtMillis() == 0 && !r.GetExpired() && r.GetSeries() == "" && !Blocked(r)
+	return MayHaveItemsInForce(r) && !r.GetExpired() && r.GetSeries() == ""
 }

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -33,9 +34,22 @@ func MayHaveItemsInForce(r *registrypb.Record) bool {
 	return !Blocked(r) && r.GetDestroyedAtMillis() == 0 && (r.GetEnded() == nil || len(r.GetLeftOut()) > 0)
 }
 
+// PartlyInForce reports a record that has ended, and still has items in the holdings, or would without a block.
+func PartlyInForce(r *registrypb.Record) bool {
+	for _, x := range r.GetLeftOut() {
+		for ordinal := int64(x.GetFirst()); ordinal <= int64(x.GetLast()); ordinal++ { // it ends behind the destroyed items at the latest
+			if ItemDestroyedAt(r, int(ordinal)) == 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // ItemLeftOut reports whether the amendment of a record has left an item out, and officers have not withdrawn it.
-func ItemLeftOut(r *registrypb.Record, ordinal int) bool {
-	ranges := r.GetLeftOut()
+func ItemLeftOut(r *registrypb.Record, ordinal int) bool { return inRanges(r.GetLeftOut(), ordinal) }
+
+func inRanges(ranges []*registrypb.ItemRange, ordinal int) bool {
 	at := sort.Search(len(ranges), func(i int) bool { return int64(ranges[i].GetLast()) >= int64(ordinal) })
 	return at < len(ranges) && int64(ranges[at].GetFirst()) <= int64(ordinal)
 }
@@ -69,6 +83,13 @@ func mayLeaveOut(r *registrypb.Record, ranges []*registrypb.ItemRange) bool {
 		last = x.GetLast()
 	}
 	return len(ranges) == 0 || r.GetSeries() == ""
+}
+
+// withRanges returns the ordinals that are in either.
+func withRanges(ranges, more []*registrypb.ItemRange) []*registrypb.ItemRange {
+	all := slices.Concat(ranges, withoutRanges(more, ranges))
+	slices.SortFunc(all, func(a, b *registrypb.ItemRange) int { return cmp.Compare(a.GetFirst(), b.GetFirst()) })
+	return all
 }
 
 // withoutRanges returns the ordinals that are in ranges and not in gone.

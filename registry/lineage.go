@@ -146,9 +146,45 @@ func (l *Lineage) Newest(v Version) Version {
 	return v
 }
 
-// All returns a version with those before and after it.
+// DestroyedAt returns when an appraisal has destroyed the item that this is a version of, in milliseconds; 0 if none has. The files of
+// an earlier version may still be stored, as in a container.
+func (l *Lineage) DestroyedAt(v Version) int64 {
+	if at := ItemDestroyedAt(v.Record, v.Ordinal); at != 0 {
+		return at
+	}
+
+	newest := l.Newest(v)
+	r := newest.Record
+	if r.GetExpired() || r.GetDestroyedAtMillis() == r.GetPurgedAtMillis() { // neither is an appraisal
+		return ItemDestroyedAt(r, newest.Ordinal)
+	}
+	return cmp.Or(ItemDestroyedAt(r, newest.Ordinal), r.GetDestroyedAtMillis())
+}
+
+// Remnants returns the ordinals of those items of a record that are stored although their newest versions are destroyed.
+func (l *Lineage) Remnants(r *registrypb.Record) (ordinals []int) {
+	hasLostItems := func(other *registrypb.Record) bool {
+		return other.GetDestroyedAtMillis() != 0 || len(other.GetItemVerdicts()) > 0
+	}
+	if r.GetDestroyedAtMillis() != 0 || !slices.ContainsFunc(l.Related(r), hasLostItems) {
+		return nil
+	}
+
+	for _, link := range r.GetContinuedBy() {
+		for i := range int(link.GetCount()) {
+			ordinal := int(link.GetFirst()) + i
+			if ItemDestroyedAt(r, ordinal) == 0 && l.DestroyedAt(Version{Record: r, Ordinal: ordinal}) != 0 {
+				ordinals = append(ordinals, ordinal)
+			}
+		}
+	}
+	return ordinals
+}
+
+// All returns a version with those before, after and beside it.
 func (l *Lineage) All(v Version) []Version {
-	return slices.Concat([]Version{v}, l.Earlier(v), l.Later(v))
+	line := l.line(v)
+	return append(line, l.beside(v, line)...)
 }
 
 // deciding is [Lineage.All] for terms and holds. For a whole record it goes item by item, so that the neighbours which an item had in
@@ -166,7 +202,7 @@ func (l *Lineage) deciding(v Version) []Version {
 		return all
 	}
 
-	for _, link := range slices.Concat(l.linksOf(v.Record), v.Record.GetContinuedBy()) {
+	for _, link := range slices.Concat(l.linksOf(v.Record), v.Record.GetContinuedBy(), v.Record.GetUndone()) {
 		if link.GetFirst() == 0 {
 			other := l.follow(v, link)
 			all = slices.Concat(all, []Version{other}, l.Earlier(other))
@@ -192,6 +228,11 @@ func (l *Lineage) Related(r *registrypb.Record) (all []*registrypb.Record) {
 		if _, seen := found[queue[0]]; !seen {
 			found[queue[0]] = l.record(queue[0])
 			queue = append(queue, found[queue[0]].GetLaterRecords()...)
+		}
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Values(found)), HasUndone) {
+		for _, v := range l.Beside(Version{Record: r}) {
+			found[v.Link.GetOther()] = v.Record
 		}
 	}
 
@@ -221,6 +262,7 @@ func (l *Lineage) Inherited(r *registrypb.Record) uint64 {
 				decisions++
 			}
 		}
+		decisions += uint64(len(other.GetUndone()))
 		if other.GetLinked() {
 			links++
 		} else if len(l.linksOf(other)) > len(other.GetContinues()) {
@@ -345,7 +387,7 @@ func (t *tx) held(r *registrypb.Record, ordinals ...uint32) bool {
 
 // keptByVersions reports whether an appraisal of another version keeps one of some items of a record, or of any.
 func (t *tx) keptByVersions(r *registrypb.Record, ordinals ...uint32) bool {
-	if len(r.GetContinues())+len(r.GetContinuedBy()) == 0 {
+	if len(r.GetContinues())+len(r.GetContinuedBy())+len(r.GetUndone()) == 0 {
 		return false
 	}
 	l := t.lineage()

@@ -25,7 +25,7 @@ const MaxItemLinks = 4000
 
 func usesLinks(c *registrypb.Command) bool {
 	submission := c.GetRegisterSubmission()
-	return c.GetLinkItems() != nil || len(submission.GetLinks()) > 0 || submission.GetScanOfAmended() || len(c.GetHoldRecord().GetItems()) > 0
+	return c.GetLinkItems() != nil || len(submission.GetLinks()) > 0 || submission.GetOfAmended() || len(c.GetHoldRecord().GetItems()) > 0
 }
 
 // LinksStatement is what an authority signs for the links of a submission's record.
@@ -198,6 +198,8 @@ func (t *tx) storeLinks(r *registrypb.Record, x *registrypb.ItemLinks) {
 
 	for _, seq := range linkedRecords(x.GetLinks()) {
 		old := t.record(seq)
+		replaced := rangesOfLinks(continuedWith(&registrypb.Record{Seq: seq}, r.GetSeq(), x.GetLinks()))
+		old.WithdrawnBefore = withRanges(old.GetWithdrawnBefore(), withdrawnAmong(old, r, replaced))
 		old.ContinuedBy = continuedWith(old, r.GetSeq(), x.GetLinks())
 		old.LaterRecords = slices.Compact(slices.Sorted(slices.Values(append(old.LaterRecords, r.GetSeq()))))
 		old.LeftOut = withoutRanges(old.GetLeftOut(), rangesOfLinks(old.GetContinuedBy()))

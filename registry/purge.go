@@ -192,9 +192,10 @@ func (t *tx) blankEvents(seq uint64) {
 	}
 }
 
-// Replaceable reports whether a purged record can still be amended. Its notice of destruction stays the one that ended it.
+// Replaceable reports whether a purged record or a cancelled amendment can still be amended. Its notice stays the one that ended it.
 func Replaceable(r *registrypb.Record) bool {
-	return r.GetPurgedAtMillis() != 0 && r.GetEnded().GetKind() == uint32(tlog.LeafDestruction) && r.GetReplacedBy() == ""
+	endedByPurge := r.GetPurgedAtMillis() != 0 && r.GetEnded().GetKind() == uint32(tlog.LeafDestruction)
+	return (endedByPurge || isCancelledAmendment(r)) && r.GetReplacedBy() == ""
 }
 
 // mayAmend is [step] for an amendment by a registrant that has the right to, or has not.

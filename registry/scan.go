@@ -54,7 +54,7 @@ func (t *tx) scanned(c *registrypb.RegisterSubmission) (*registrypb.Record, Resu
 		if ordinal <= last {
 			return nil, refuse(RejectMalformed, "scans %x", c.GetSubmission())
 		}
-		endedUnnoticed := original.GetEnded() != nil && !c.GetScanOfAmended() // release 0.6 refuses that too
+		endedUnnoticed := original.GetEnded() != nil && !c.GetOfAmended() // release 0.6 refuses that too
 		if endedUnnoticed || !lineage.TakesScan(Version{Record: original, Ordinal: int(ordinal)}) {
 			return nil, refuse(RejectCancelled, "submission %x has a scan of item %d of %s, which is not in force", c.GetSubmission(), ordinal, original.GetNumber())
 		}

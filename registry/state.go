@@ -72,6 +72,7 @@ type State struct {
 	latest    atomic.Pointer[meta]
 	roster    atomic.Uint64 // see Roster
 	revisions revisions
+	held      heldRecords
 
 	mu      sync.Mutex // guards changed, held for an instant
 	changed chan struct{}

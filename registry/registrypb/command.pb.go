@@ -3534,10 +3534,10 @@ type RegisterSubmission struct {
 	Import *Import `protobuf:"bytes,66,opt,name=import,proto3" json:"import,omitempty"`
 	// The authority made the only record itself, of new scans of items in its archive's custody. registrant_signature is that of the authority's
 	// receipt key over the scan statement. Level 7.
-	ScanOf        *ScanOf        `protobuf:"bytes,67,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`
-	Predecessors  []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"`                           // level 8; only release 0.6 has written them
-	Links         []*ItemLinks   `protobuf:"bytes,320,rep,name=links,proto3" json:"links,omitempty"`                                         // ascending by record; level 9
-	ScanOfAmended bool           `protobuf:"varint,321,opt,name=scan_of_amended,json=scanOfAmended,proto3" json:"scan_of_amended,omitempty"` // the record of scan_of is superseded, and its items live on; level 9
+	ScanOf       *ScanOf        `protobuf:"bytes,67,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`
+	Predecessors []*Predecessor `protobuf:"bytes,290,rep,name=predecessors,proto3" json:"predecessors,omitempty"`             // level 8; only release 0.6 has written them
+	Links        []*ItemLinks   `protobuf:"bytes,320,rep,name=links,proto3" json:"links,omitempty"`                           // ascending by record; level 9
+	OfAmended    bool           `protobuf:"varint,321,opt,name=of_amended,json=ofAmended,proto3" json:"of_amended,omitempty"` // the record of scan_of or converts has ended, and its items live on; level 9
 	// The authority made the only record itself, of items of the blocked record with this number that are not classified. registrant_signature
 	// is that of the authority's receipt key over the remainder statement. Level 9.
 	RemainderOf   string `protobuf:"bytes,340,opt,name=remainder_of,json=remainderOf,proto3" json:"remainder_of,omitempty"`
@@ -3687,9 +3687,9 @@ func (x *RegisterSubmission) GetLinks() []*ItemLinks {
 	return nil
 }
 
-func (x *RegisterSubmission) GetScanOfAmended() bool {
+func (x *RegisterSubmission) GetOfAmended() bool {
 	if x != nil {
-		return x.ScanOfAmended
+		return x.OfAmended
 	}
 	return false
 }
@@ -4833,7 +4833,7 @@ type Record struct {
 	BlockedAtMillis     int64                  `protobuf:"varint,70,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`             // since when nobody has access, as it may be classified; 0 = it is not blocked
 	PurgedAtMillis      int64                  `protobuf:"varint,71,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"`                // when its title and sealed values were blanked; it stays blocked
 	ReportPurged        bool                   `protobuf:"varint,72,opt,name=report_purged,json=reportPurged,proto3" json:"report_purged,omitempty"`                        // the inspection report of its submission went with the purge of this or another record
-	ReplacedBy          string                 `protobuf:"bytes,73,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"`                               // number of the record that has amended it after its purge
+	ReplacedBy          string                 `protobuf:"bytes,73,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"`                               // number of the record that has amended it after its purge or its cancellation
 	Assignments         []*RecordAssignment    `protobuf:"bytes,195,rep,name=assignments,proto3" json:"assignments,omitempty"`                                              // oldest first; the last one names its keeper, and without one that is its registrant
 	Transfer            []byte                 `protobuf:"bytes,60,opt,name=transfer,proto3" json:"transfer,omitempty"`                                                     // ID of the transfer to the archive that it is or was in; empty = none
 	TransferredAtMillis int64                  `protobuf:"varint,61,opt,name=transferred_at_millis,json=transferredAtMillis,proto3" json:"transferred_at_millis,omitempty"` // since when the archive has custody; 0 = its unit has
@@ -4855,6 +4855,8 @@ type Record struct {
 	ContinuedBy         []*ItemLink            `protobuf:"bytes,322,rep,name=continued_by,json=continuedBy,proto3" json:"continued_by,omitempty"`                  // the later versions that have replaced its items, ascending by first
 	LaterRecords        []uint64               `protobuf:"varint,323,rep,packed,name=later_records,json=laterRecords,proto3" json:"later_records,omitempty"`       // positions of the records with any link to it, ascending
 	RemainderOf         string                 `protobuf:"bytes,340,opt,name=remainder_of,json=remainderOf,proto3" json:"remainder_of,omitempty"`                  // as in its registration; it has the custody, import and scanned items of that record
+	Undone              []*ItemLink            `protobuf:"bytes,334,rep,name=undone,proto3" json:"undone,omitempty"`                                               // those that were in continued_by until their amendment was cancelled
+	WithdrawnBefore     []*ItemRange           `protobuf:"bytes,335,rep,name=withdrawn_before,json=withdrawnBefore,proto3" json:"withdrawn_before,omitempty"`      // items that had left the holdings when a later version came, so that none returns to them
 	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                               // name of the registrant's series that it is a version of; empty = it is none
 	Version             uint64                 `protobuf:"varint,111,opt,name=version,proto3" json:"version,omitempty"`                                            // in that series, from 1 in the order of registration
 	LostAtMillis        int64                  `protobuf:"varint,120,opt,name=lost_at_millis,json=lostAtMillis,proto3" json:"lost_at_millis,omitempty"`            // since when no centre has all of its files; 0 = it is not known to be lost
@@ -5227,6 +5229,20 @@ func (x *Record) GetRemainderOf() string {
 		return x.RemainderOf
 	}
 	return ""
+}
+
+func (x *Record) GetUndone() []*ItemLink {
+	if x != nil {
+		return x.Undone
+	}
+	return nil
+}
+
+func (x *Record) GetWithdrawnBefore() []*ItemRange {
+	if x != nil {
+		return x.WithdrawnBefore
+	}
+	return nil
 }
 
 func (x *Record) GetSeries() string {
@@ -8111,7 +8127,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vbytes_added\x18\v \x01(\x04R\n" +
 	"bytesAdded\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x1a\n" +
-	"\bdisposal\x18` \x01(\fR\bdisposal\"\xfd\x05\n" +
+	"\bdisposal\x18` \x01(\fR\bdisposal\"\xf4\x05\n" +
 	"\x12RegisterSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -8133,8 +8149,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x124\n" +
 	"\ascan_of\x18C \x01(\v2\x1b.dengbei.registry.v1.ScanOfR\x06scanOf\x12E\n" +
 	"\fpredecessors\x18\xa2\x02 \x03(\v2 .dengbei.registry.v1.PredecessorR\fpredecessors\x125\n" +
-	"\x05links\x18\xc0\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05links\x12'\n" +
-	"\x0fscan_of_amended\x18\xc1\x02 \x01(\bR\rscanOfAmended\x12\"\n" +
+	"\x05links\x18\xc0\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemLinksR\x05links\x12\x1e\n" +
+	"\n" +
+	"of_amended\x18\xc1\x02 \x01(\bR\tofAmended\x12\"\n" +
 	"\fremainder_of\x18\xd4\x02 \x01(\tR\vremainderOf\"6\n" +
 	"\x06ScanOf\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
@@ -8245,7 +8262,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xf7\x10\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xfb\x11\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -8304,7 +8321,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06linked\x18\xc1\x02 \x01(\bR\x06linked\x12A\n" +
 	"\fcontinued_by\x18\xc2\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\vcontinuedBy\x12$\n" +
 	"\rlater_records\x18\xc3\x02 \x03(\x04R\flaterRecords\x12\"\n" +
-	"\fremainder_of\x18\xd4\x02 \x01(\tR\vremainderOf\x12\x16\n" +
+	"\fremainder_of\x18\xd4\x02 \x01(\tR\vremainderOf\x126\n" +
+	"\x06undone\x18\xce\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemLinkR\x06undone\x12J\n" +
+	"\x10withdrawn_before\x18\xcf\x02 \x03(\v2\x1e.dengbei.registry.v1.ItemRangeR\x0fwithdrawnBefore\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x18\n" +
 	"\aversion\x18o \x01(\x04R\aversion\x12$\n" +
 	"\x0elost_at_millis\x18x \x01(\x03R\flostAtMillis\x12+\n" +
@@ -8804,31 +8823,33 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	117, // 120: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
 	124, // 121: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
 	124, // 122: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
-	39,  // 123: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 124: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 125: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 126: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 127: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 128: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 129: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 130: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 131: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 132: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 133: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 134: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
-	125, // 135: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
-	24,  // 136: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 137: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	126, // 138: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	127, // 139: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 140: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	128, // 141: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	129, // 142: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	143, // [143:143] is the sub-list for method output_type
-	143, // [143:143] is the sub-list for method input_type
-	143, // [143:143] is the sub-list for extension type_name
-	143, // [143:143] is the sub-list for extension extendee
-	0,   // [0:143] is the sub-list for field type_name
+	124, // 123: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
+	121, // 124: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
+	39,  // 125: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 126: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 127: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 128: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 129: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 130: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 131: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 132: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 133: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 134: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 135: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 136: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	125, // 137: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 138: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 139: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	126, // 140: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	127, // 141: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 142: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	128, // 143: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	129, // 144: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	145, // [145:145] is the sub-list for method output_type
+	145, // [145:145] is the sub-list for method input_type
+	145, // [145:145] is the sub-list for extension type_name
+	145, // [145:145] is the sub-list for extension extendee
+	0,   // [0:145] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }

@@ -85,6 +85,7 @@ func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error
 	var statement []byte
 	if source != nil {
 		c.Converts, statement = source.Item.Record, registry.ConversionStatement(c.GetSubmission(), source.Item.Record)
+		c.OfAmended = source.Record.GetEnded() != nil
 	} else if _, x := recordinfo.ImportOf(batch); x != nil {
 		c.Import, statement = x, registry.ImportStatement(c.GetSubmission(), x)
 	} else if number := c.GetRemainderOf(); number != "" {

@@ -112,7 +112,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		if err != nil {
 			return nil, err
 		}
-		command.ScanOfAmended = scanned.GetEnded() != nil
+		command.OfAmended = scanned.GetEnded() != nil
 	}
 	var bags []storage.Bag
 	if command.SealedCase, err = recordinfo.SealCase(state, a.Sub); err != nil {
