@@ -17,10 +17,13 @@ func (o *options) item(ctx context.Context, out outcome, raw []byte, policies []
 		out.err = errOrderOfItem
 		return out
 	}
-	for _, p := range policies {
+	for i, p := range policies {
 		v, err := certificate.VerifyItem(raw, p.Policy)
 		if err == nil {
 			out.item, out.verified, out.under, out.err = v, v.Record, p, nil
+			for ; i+1 < len(policies) && policies[i+1].links > 0; i++ { // the history has newer ones
+				v.DropRetired(policies[i+1].Policy)
+			}
 			break
 		}
 		if out.err == nil {
@@ -55,6 +58,9 @@ func (o *options) itemLine(out outcome) string {
 	if v.Correction != nil {
 		text += " " + o.texts.CorrectionText(v)
 	}
+	if inherited := o.texts.InheritedText(v); inherited != "" {
+		text += " " + inherited
+	}
 	return text
 }
 
@@ -66,9 +72,12 @@ type provenItem struct {
 	*item.Item
 
 	Corrected *certificate.VerifiedCorrection `json:"corrected,omitempty"`
+
+	Inherited        *certificate.VerifiedInheritance `json:"inherited,omitempty"`
+	InheritedRetired bool                             `json:"inherited_retired,omitempty"`
 }
 
 func newProvenItem(v *certificate.VerifiedItem) *provenItem {
 	return &provenItem{ID: v.ID.String(), ListedAt: v.ListedAt.Format("2006-01-02T15:04:05.000-07:00"), Seq: v.Seq, Item: v.Item,
-		Corrected: v.Correction}
+		Corrected: v.Correction, Inherited: v.Inherited, InheritedRetired: v.InheritedRetired}
 }

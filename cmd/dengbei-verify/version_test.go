@@ -35,7 +35,7 @@ func TestLaterVersionIsNotCalledAltered(t *testing.T) {
 		before  []string // the arguments before its file
 		want    int
 	}{
-		{"dengbei/item-proof/v3\n{}\n", nil, exitUnread},
+		{"dengbei/item-proof/v4\n{}\n", nil, exitUnread},
 		{"dengbei/verification/v10\n{}\n", nil, exitUnread},
 		{"dengbei/reconciliation/v2\n{}\n", nil, exitUnread},
 		{withFormat("dengbei/certificate/v2"), nil, exitUnread},
@@ -44,6 +44,7 @@ func TestLaterVersionIsNotCalledAltered(t *testing.T) {
 		{"dengbei/policy-history/v2\n", []string{genuine, "--history"}, exitUnread},
 		{"dengbei/item-order/v2\n", []string{genuine, "--files", filepath.Join(golden, "bag"), "--order"}, exitUnread},
 		{"dengbei/item-proof/v2\n{}\n", nil, exitDoesNotHold},
+		{"dengbei/item-proof/v3\n{}\n", nil, exitDoesNotHold},
 		{withFormat("dengbei/certificate/v1"), nil, exitDoesNotHold},
 	} {
 		file := filepath.Join(t.TempDir(), "file")

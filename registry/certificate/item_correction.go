@@ -103,19 +103,21 @@ func (p *ItemProof) verifyCorrection(registered *item.Item, checkpoint tlog.Chec
 
 // described returns the newest description that the proof has.
 func (v *VerifiedItem) described() *item.Item {
-	if v.Correction == nil {
-		return v.Item
+	switch {
+	case v.Inherited != nil:
+		return v.Inherited.Item
+	case v.Correction != nil:
+		return v.Correction.Item
 	}
-	return v.Correction.Item
+	return v.Item
 }
 
 // ProvedRows is [Texts.ItemRows] for the newest description in a proof, followed by what was corrected.
 func (t *Texts) ProvedRows(v *VerifiedItem, unit string) []Row {
-	rows := t.ItemRows(v.described(), unit)
-	if v.Correction == nil {
-		return rows
-	}
-	return append(rows, Row{Name: t.Text("item.correction"), Value: t.CorrectionText(v)})
+	return withValue(append(t.itemFields(v.described(), unit),
+		Row{Name: t.Text("item.correction"), Value: t.CorrectionText(v)},
+		Row{Name: t.Text("item.inherited"), Value: t.InheritedText(v)},
+	))
 }
 
 // CorrectionText says in which printed fields the corrected description of a proof differs from the registered one.
@@ -123,14 +125,18 @@ func (t *Texts) CorrectionText(v *VerifiedItem) string {
 	if v.Correction == nil {
 		return ""
 	}
+	return t.Text("item.corrected", "authority", v.Correction.Authority, "time", v.Correction.ListedAt.Format(time.DateTime),
+		"changes", t.changedFields(v.Item, v.Correction.Item))
+}
 
+// changedFields has a sentence for each printed field in which a description differs from the registered one.
+func (t *Texts) changedFields(registered, it *item.Item) string {
 	var changes []string
-	before := t.itemFields(v.Item, "")
-	for i, now := range t.itemFields(v.Correction.Item, "") {
+	before := t.itemFields(registered, "")
+	for i, now := range t.itemFields(it, "") {
 		if now != before[i] {
 			changes = append(changes, t.Text("item.change", "name", now.Name, "from", before[i].Value, "to", now.Value))
 		}
 	}
-	return t.Text("item.corrected", "authority", v.Correction.Authority, "time", v.Correction.ListedAt.Format(time.DateTime),
-		"changes", strings.Join(changes, ""))
+	return strings.Join(changes, "")
 }

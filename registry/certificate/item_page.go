@@ -13,7 +13,6 @@ import (
 
 	"dengbei/registry/internal/clip"
 	"dengbei/registry/item"
-	paper "dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 )
 
@@ -47,11 +46,7 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 		return err
 	}
 
-	var later paper.Later
-	if page.Changes != nil {
-		later = *page.Changes
-	}
-	it, record := v.present(later), v.Record
+	it, record := v.described(), v.Record
 	data := itemPage{
 		Style: pageCSS, Lang: t.Lang(), Title: t.Text("item.title"), ID: v.ID.String(), Authority: cmp.Or(page.Authority, record.Authority),
 		Date: v.ListedAt.Format(time.DateOnly), T: func(key string) string { return t.Text(key) },
@@ -67,7 +62,7 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if data.Box, err = page.Check.words(t, data.ID).box(); err != nil {
 		return err
 	}
-	data.Facts = t.PresentRows(v, page.Unit, later)
+	data.Facts = t.ProvedRows(v, page.Unit)
 	if v.Correction != nil {
 		data.Date = max(data.Date, v.Correction.ListedAt.Format(time.DateOnly))
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ type ItemProof struct {
 	Times      []TimeStamp // see [Certificate]
 
 	Correction *CorrectionProof // nil for an item as it was registered
+	Inherited  *InheritedProof  // nil unless other versions of the item change its description
 }
 
 // VerifiedItem is what the proof of an item proved under a policy.
@@ -48,11 +50,14 @@ type VerifiedItem struct {
 	Record *Verified
 
 	Correction *VerifiedCorrection // nil if the proof shows none
+
+	Inherited        *VerifiedInheritance // nil if the proof shows none; else it is the newest description
+	InheritedRetired bool                 // it had one that does not count: see [VerifiedItem.DropRetired]
 }
 
 // IsItemProof reports whether a file is meant to be the proof of an item.
 func IsItemProof(raw []byte) bool {
-	return bytes.HasPrefix(raw, []byte(itemProofFormat+"\n")) || isCorrectedProof(raw)
+	return bytes.HasPrefix(raw, []byte(itemProofFormat+"\n")) || isCorrectedProof(raw) || isInheritedProof(raw)
 }
 
 // Encode returns the proof file. It returns only what [VerifyItem] accepts under policy.
@@ -118,6 +123,12 @@ func VerifyItem(raw []byte, policy *tlog.Policy) (*VerifiedItem, error) {
 			return nil, err
 		}
 	}
+	if p.Inherited != nil {
+		if v.Inherited, err = p.verifyInherited(it, signed.Checkpoint, policy); err != nil {
+			return nil, err
+		}
+		v.DropRetired(policy)
+	}
 	return v, nil
 }
 
@@ -159,12 +170,16 @@ func (p *ItemProof) encode() []byte {
 	b = appendQuoted(append(b, `],"signature":`...), p.Signature)
 	extra := append(appendTimes(b, p.Times), '}')
 	proof := tlog.FormatProof(tlog.ProofFile{Extra: extra, Index: p.Index, Hashes: p.Hashes, Checkpoint: p.Checkpoint})
-	return append(p.Correction.encode(), bytes.Join([][]byte{[]byte(itemProofFormat), p.Line, proof}, []byte("\n"))...)
+	return slices.Concat(p.Inherited.encode(), p.Correction.encode(), bytes.Join([][]byte{[]byte(itemProofFormat), p.Line, proof}, []byte("\n")))
 }
 
 // parseItemProof reads a proof and refuses every spelling but the one that encode writes.
 func parseItemProof(raw []byte) (*ItemProof, error) {
-	correction, registered, err := cutCorrection(raw)
+	inherited, own, err := cutInherited(raw)
+	if err != nil {
+		return nil, err
+	}
+	correction, registered, err := cutCorrection(own)
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +202,7 @@ func parseItemProof(raw []byte) (*ItemProof, error) {
 	p := &ItemProof{
 		Line: parts[1], Path: item.Path{Ordinal: x.Ordinal, Count: x.Count, Hashes: make([]tlog.Hash, len(x.Path))},
 		Number: x.Number, Position: x.Position, RegisteredAt: x.RegisteredAt, ListedAt: x.ListedAt, Signature: x.Signature,
-		Index: file.Index, Hashes: file.Hashes, Checkpoint: file.Checkpoint, Correction: correction,
+		Index: file.Index, Hashes: file.Hashes, Checkpoint: file.Checkpoint, Correction: correction, Inherited: inherited,
 	}
 	copy(p.Path.Hash[:], x.Hash) // one of another length is written differently below
 	for i, h := range x.Path {
@@ -220,6 +235,9 @@ func ItemPosition(raw []byte) uint64 {
 	p, err := parseItemProof(raw)
 	if err != nil {
 		return 0
+	}
+	if _, checkpoint, err := tlog.NoteText(p.Checkpoint); err == nil && p.Inherited != nil { // its key may be newer than its list
+		return max(checkpoint.Size, 1) - 1
 	}
 	if p.Correction != nil {
 		return max(p.Index, p.Correction.Index)

@@ -214,3 +214,31 @@ func FuzzVerifyItem(f *testing.F) {
 		}
 	})
 }
+
+func TestEveryChangedByteOfAnInheritedDescriptionIsRefused(t *testing.T) {
+	n := newNetwork(t, 1, 1)
+	p, policy := n.itemProof(t, 2, 3), n.policy(t)
+	p.Inherited = &certificate.InheritedProof{Line: []byte(`{"title":"简章","retention":"30"}`)}
+	p.Inherited.Signature = n.sign(t, p.InheritedStatement(netOrigin))
+	raw, err := p.Encode(policy)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v, err := certificate.VerifyItem(raw, policy); err != nil || v.Inherited.Item.Title != "简章" || len(v.Inherited.Item.Files) != 2 {
+		t.Fatalf("VerifyItem() = %+v, %v; want the present title with the registered files", v, err)
+	}
+
+	for i := range bytes.Index(raw, []byte("dengbei/item-proof/v1")) {
+		changed := bytes.Clone(raw)
+		changed[i] ^= 1
+		if _, err := certificate.VerifyItem(changed, policy); !errors.Is(err, certificate.ErrRefused) {
+			t.Fatalf("byte %d changed: %v", i, err)
+		}
+	}
+
+	neighbour := n.itemProof(t, 1, 3)
+	neighbour.Inherited = p.Inherited
+	if _, err := neighbour.Encode(n.policy(t)); !errors.Is(err, certificate.ErrRefused) {
+		t.Errorf("the description of another item: %v; want it refused", err)
+	}
+}

@@ -46,7 +46,7 @@ func TestCataloguesAreComplete(t *testing.T) {
 	for key := range strings.FieldsSeq("handover.GK handover.XZ result.PASS result.MANUAL result.WARN result.PENDING result.FAIL") {
 		used[key] = true
 	}
-	for reason := range strings.FieldsSeq("amended cancelled destroyed expired items_destroyed blocked purged continued rescanned scan_added extended kept_for_ever corrected_earlier kept_from_earlier") {
+	for reason := range strings.FieldsSeq("amended cancelled destroyed expired items_destroyed blocked purged continued rescanned scan_added extended kept_for_ever") {
 		used["change."+reason] = true
 	}
 	for _, code := range certificate.CaveatCodes() {

@@ -81,7 +81,7 @@ Whoever has the item's files in DIR checks it with
 	})
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "write the proof to `FILE` (default: ID.item-proof)")
-	f.BoolVar(&asRegistered, "as-registered", false, "leave out the item's corrections, which verifiers before 0.5 cannot read")
+	f.BoolVar(&asRegistered, "as-registered", false, "leave out the item's corrections and what it has from other versions, which older verifiers cannot read")
 	f.StringVar(&page, "page", "", "also write the one-page printed form to `FILE`")
 	f.StringVar(&lang, "lang", certificate.DefaultLanguage, "language of the printed form: zh-CN or en")
 	return cmd

@@ -23,7 +23,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
-	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/text/typed"
@@ -352,7 +351,10 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 	}
 
 	v := p.confirmed.Item
-	a.Facts = append(a.Facts, k.presentRows(ctx, p, unit)...)
+	a.Facts = append(a.Facts, p.t.ProvedRows(v, unit)...)
+	if key := k.inheritedNotice(ctx, p, v); key != "" {
+		a.Facts = append(a.Facts, certificate.Row{Name: p.t.Text("item.inherited"), Value: p.t.Text(key)})
+	}
 	if err := k.noteLaterCorrection(p, v, a); err != nil {
 		return err
 	}
@@ -363,40 +365,22 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 	return k.certify(p, v.Record, a)
 }
 
-// presentRows describes an item with what it has from its earlier versions, which no proof of it can show. If a list cannot be read, the
-// proof is confirmed all the same.
-func (k *Checker) presentRows(ctx context.Context, p paper, unit string) []certificate.Row {
-	unproved, err := k.unproved(ctx, p)
-	notice := p.t.Changes(rpc.LaterOf(unproved.Notice))
-	if err != nil {
-		notice = p.t.Text("item.inherited_unread")
-	}
-
-	rows := p.t.PresentRows(p.confirmed.Item, unit, rpc.LaterOf(unproved.Fields))
-	if notice != "" {
-		rows = append(rows, certificate.Row{Name: p.t.Text("item.correction"), Value: notice})
-	}
-	return rows
-}
-
-// unproved gives the fields of a labelled item only for its code: they are on the printed page, but not in the proof file.
-func (k *Checker) unproved(ctx context.Context, p paper) (none itemlist.Unproved, _ error) {
+// inheritedNotice returns the key of a text if an item has something else from its other versions than a proof shows. It does not tell the
+// new description. If a list cannot be read, the proof is confirmed all the same.
+func (k *Checker) inheritedNotice(ctx context.Context, p paper, v *certificate.VerifiedItem) string {
 	lineage := k.c.Ledger.State().Lineage()
-	if lineage.Inherited(p.rec) == 0 || storage.NotDestroyed(p.rec) != nil {
-		return none, lineage.Err()
-	}
-	found, err := k.c.Lists.FindCurrent(ctx, p.rec, p.id.Ordinal)
-	if err != nil {
-		return none, err
+	takesNothing := v.Inherited == nil && lineage.Inherited(p.rec) == 0 && lineage.Err() == nil
+	if takesNothing || storage.NotDestroyed(p.rec) != nil {
+		return ""
 	}
 
-	it := found[0].Item
-	unproved, err := k.c.Lists.Unproved(found[0].Entry)
-	isLabelled := it.Restricted || it.TradeSecret || it.Opening == intake.OpeningControlled
-	if isLabelled && typed.Code(p.Code) == "" {
-		unproved.Fields = nil
+	switch found, err := k.c.Lists.FindCurrent(ctx, p.rec, p.id.Ordinal); {
+	case err != nil:
+		return "item.inherited_unread"
+	case !v.Inherited.Is(found[0].InheritedLine()):
+		return "item.inherited_other"
 	}
-	return unproved, err
+	return ""
 }
 
 // noteLaterCorrection says that a proof is outdated, without the new description.

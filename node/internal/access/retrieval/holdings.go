@@ -27,7 +27,7 @@ func (s *Service) isArchive(keeper string) bool {
 
 // inCustody reports whether a record of this centre is among the archive's holdings. A conversion or a new scan is held with its original.
 func (s *Service) inCustody(rec *registrypb.Record) bool {
-	isCancelled := registry.StateOf(rec) == life.Cancelled && len(rec.GetLeftOut()) == 0 // scans can outlive their import
+	isCancelled := registry.StateOf(rec) == life.Cancelled && !registry.PartlyInForce(rec) // scans can outlive their import
 	if storage.NotDestroyed(rec) != nil || isCancelled {
 		return false
 	}

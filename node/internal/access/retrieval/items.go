@@ -221,15 +221,8 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 		reply.Changes = append(reply.Changes, found[0].Extension().Events(e.ID.String())...)
 	}
 
-	unproved, err := s.lists.Unproved(e)
-	if err != nil {
-		return nil, err
-	}
-	reply.Changes = append(reply.Changes, unproved.Notice...)
 	if req.GetAsRegistered() {
 		e = e.WithoutCorrection()
-	} else {
-		reply.Changes = append(reply.Changes, unproved.Fields...)
 	}
 
 	var policy *tlog.Policy

@@ -692,6 +692,10 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 		if err == nil {
 			withheld, err = s.withheld(ctx, rec)
 		}
+		var remnants map[string]bool
+		if err == nil {
+			remnants, err = s.lists.RemnantFiles(ctx, rec)
+		}
 		var part fondsPart
 		if err == nil {
 			part = s.partOf(ctx, rec, g)
@@ -726,6 +730,8 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			case !isPayload:
 			case listed == nil:
 				f.Err = fmt.Errorf("is not in the lists that the certificate commits to: %w", digest.ErrMismatch)
+			case remnants[name]: // it is named below
+				return nil
 			default:
 				listed.seen = true
 				f.SHA256, f.SM3 = listed.sha256, listed.sm3
@@ -757,7 +763,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 		destroyed, _ := bag.Destroyed(ctx) // without a readable note they count as lost, and so does the note
 		for _, name := range slices.Sorted(maps.Keys(sums)) {
 			why := absent
-			if destroyed[name] {
+			if destroyed[name] || remnants[name] {
 				why = registry.ErrItemDestroyed
 			}
 			if x := sums[name]; !x.seen && part.wants(name) && g.wants(strings.TrimPrefix(name, BagPayload), x.sha256, x.sm3) &&

@@ -51,10 +51,17 @@ func (s *Service) checkNotChanged(a *asked, c *itemlist.Current) error {
 	}
 
 	lineage := s.ledger.State().Lineage()
+	isSince := func(v registry.Version) bool {
+		return v.Record.GetRegisteredAtMillis() > a.GetDecision().GetDecidedAtMillis() || a.approvedBefore(v.Record)
+	}
 	for _, later := range lineage.Later(c.Version()) {
-		isSince := later.Record.GetRegisteredAtMillis() > a.GetDecision().GetDecidedAtMillis() || a.approvedBefore(later.Record)
-		if isSince && (!later.Link.GetSameFiles() || later.Link.GetTightened()) {
+		if isSince(later) && (!later.Link.GetSameFiles() || later.Link.GetTightened()) {
 			return message.New("use.item_changed", "item", c.ID.String(), "later", idOf(later)).Wrap(rpc.ErrDenied)
+		}
+	}
+	for _, cancelled := range lineage.Beside(c.Version()) { // its label has stayed
+		if isSince(cancelled) && cancelled.Link.GetTightened() {
+			return message.New("use.item_changed", "item", c.ID.String(), "later", idOf(cancelled)).Wrap(rpc.ErrDenied)
 		}
 	}
 	return lineage.Err()

@@ -99,7 +99,8 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 	// A unit that may see all of its record does so also while the list is lost.
 	alone := s.records.Caller(ctx, visibility.Look)
 	seesSecrets := alone.Decide(all.Labelled(intake.TradeSecret)).Allows(visibility.Content)
-	itemsDiffer := len(rec.GetLeftOut()) > 0 || s.mayHaveDestroyedVersions(rec)
+	lineage := s.ledger.State().Lineage()
+	itemsDiffer := registry.PartlyInForce(rec) || len(lineage.Remnants(rec)) > 0 || lineage.Err() != nil
 	if !seesSecrets || itemsDiffer || alone.DependsOnItems(all) || s.NoneWithheld(ctx, rec) != nil {
 		v.labels = s.readLabels(ctx, rec)
 	}

@@ -126,7 +126,9 @@ func verifyProof(state *registry.State, raw []byte) (*Proof, error) {
 	if errors.Is(err, rpc.ErrNotPublished) || err == nil && p.verify(raw, then) != nil {
 		return nil, ErrFalse
 	}
-	p.keysMillis = covering.GetPublishedAtMillis()
+	if p.keysMillis = covering.GetPublishedAtMillis(); p.Item != nil {
+		p.Item.DropRetired(now)
+	}
 	return p, err
 }
 

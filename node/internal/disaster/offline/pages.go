@@ -105,7 +105,7 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 
 	return v, m.c.Lists.EachCurrent(ctx, r.rec, func(c *itemlist.Current) error {
 		id, it := c.ID, c.Item
-		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Destroyed(), NotDigitised: c.Description.IsNotDigitised()}
+		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Disposed(), NotDigitised: c.Description.IsNotDigitised()}
 		describeScans(c, &row)
 		describeRestrictions(c, languages, &row)
 		for _, f := range it.Files {
@@ -139,7 +139,7 @@ const labelRestricted, labelTradeSecret = "restricted", "trade_secrets"
 
 // describeRestrictions gives a row the term and the label that its item has now. The catalogue in the bag may say less.
 func describeRestrictions(c *itemlist.Current, languages []*certificate.Texts, row *itemView) {
-	if c.Destroyed() {
+	if c.Disposed() {
 		return
 	}
 

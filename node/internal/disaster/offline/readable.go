@@ -105,8 +105,12 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	if err != nil {
 		return nil, err
 	}
+	remnants, err := m.c.Lists.RemnantFiles(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
 	err = restore.Walk(ctx, r.bag.Check.Repo, r.bag.Root, func(name string, node *repository.Node, err error) error {
-		if name = strings.TrimPrefix(name, "/"); err == nil && node.Type == repository.TypeFile {
+		if name = strings.TrimPrefix(name, "/"); err == nil && node.Type == repository.TypeFile && !remnants[name] {
 			r.files = append(r.files, bagFile{name, node, sums[name]})
 			r.names.of(name)
 			delete(sums, name)
@@ -116,7 +120,7 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	if err != nil {
 		return nil, filestore.Unreadable(err)
 	}
-	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] }); len(sums) > 0 {
+	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] || remnants[name] }); len(sums) > 0 {
 		return nil, fmt.Errorf("%d files are missing: %w", len(sums), rpc.ErrLost)
 	}
 	return r, nil

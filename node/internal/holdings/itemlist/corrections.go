@@ -29,9 +29,16 @@ func CorrectionPaths(state *registry.State, rec *registrypb.Record) []string {
 	return []string{snapshotpath.CorrectionsOf(rec)}
 }
 
-// WriteCorrected appends a corrected item to the corrections of its record. Its proof shows no officer and no reason, and no title or
-// element that was not corrected: these may name the item's container.
+// WriteCorrected appends a corrected item to the corrections of its record.
 func WriteCorrected(w io.Writer, it *item.Item) error {
+	whole := *it
+	whole.Files = nil
+	return item.WriteShown(w, &whole, shownCorrected(it))
+}
+
+// shownCorrected returns a corrected item as its proof shows it. That has no officer and no reason, and no title or element that was not
+// corrected: these may name the item's container.
+func shownCorrected(it *item.Item) *item.Item {
 	shown := Described(it)
 	shown.Correction = &item.Correction{Ordinal: it.Correction.Ordinal}
 	if it.Title == it.Revisions()[0].Before.Title {
@@ -44,10 +51,7 @@ func WriteCorrected(w io.Writer, it *item.Item) error {
 			shown.Metadata = append(shown.Metadata, item.Element{Name: c.Name, Value: c.To})
 		}
 	}
-
-	whole := *it
-	whole.Files = nil
-	return item.WriteShown(w, &whole, shown)
+	return shown
 }
 
 // corrections is what can be read of a record's corrections. The zero value has none.

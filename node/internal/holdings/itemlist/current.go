@@ -60,6 +60,9 @@ func (c *Current) InForce() bool {
 // Destroyed reports whether it was destroyed without the rest of its record.
 func (c *Current) Destroyed() bool { return registry.ItemDestroyedAt(c.Record, c.ID.Ordinal) != 0 }
 
+// Disposed is [Current.Destroyed] for the item in all its versions, so also for one whose own files are still stored.
+func (c *Current) Disposed() bool { return c.disposed }
+
 // Unlisted is Unread for staff's work on the item, which goes on without a scan that is blocked.
 func (c *Current) Unlisted() error { return unlessBlocked(c.Unread) }
 

@@ -8,6 +8,7 @@ package itemlist
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -129,7 +130,7 @@ func (l *Lists) describer(ctx context.Context, rec *registrypb.Record, later boo
 		for _, o := range originals {
 			o.link(e)
 		}
-		e.appraisedUntil = appraisedUntil(lineage, e)
+		e.appraisedUntil, e.disposed = appraisedUntil(lineage, e), lineage.DestroyedAt(e.Version()) != 0
 		return e, lineage.Err()
 	}, nil
 }
@@ -145,11 +146,12 @@ type Entry struct {
 	root      *registrypb.ItemRoot
 	tree      *item.Tree
 	corrected *corrections
-	merged    *merge // nil unless earlier versions have changed it
-	inherits  bool   // it may have more from its volume, or from a later version, than its line says
-	uncertain bool   // an earlier version cannot be read, and may have had more
+	merged    *item.Item // as its other versions have changed it, or nil
+	inherits  bool       // it may have more from its volume, or from a later version, than its line says
+	uncertain bool       // an earlier version cannot be read, and may have had more
 
 	appraisedUntil int64
+	disposed       bool // see [Current.Disposed]
 }
 
 // Version returns the entry as the registry knows it.
@@ -200,13 +202,24 @@ func (e *Entry) ProvedTitle() (string, error) {
 
 // Prove renders the proof of an item and returns the policy of its checkpoint beside it, or returns an error matching [rpc.ErrNotPublished].
 func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
-	return certificates.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal),
-		e.corrected.proofOf(e.ID.Ordinal))
+	return certificates.ItemProofOf(l.ledger.State(), l.keys, e.Record, certificates.ListedItem{
+		Root: e.root, Line: item.Proved(e.line), Path: e.tree.Prove(e.ID.Ordinal),
+		Corrected: e.corrected.proofOf(e.ID.Ordinal), Inherited: e.InheritedLine(),
+	})
+}
+
+// InheritedLine returns what a proof shows of the description that an item has from its other versions, or nil if they change nothing.
+func (e *Entry) InheritedLine() []byte {
+	if e.merged == nil {
+		return nil
+	}
+	line, _ := json.Marshal(shownCorrected(e.merged)) // strings and numbers cannot fail
+	return line
 }
 
 // WithoutCorrection returns the entry whose description and proof show the item only as it was registered. It decides no rights.
 func (e Entry) WithoutCorrection() *Entry {
-	e.corrected = &corrections{}
+	e.corrected, e.merged = &corrections{}, nil
 	e.Item, _ = parse(e.Record, e.line) // it was parsed when it was found
 	return &e
 }

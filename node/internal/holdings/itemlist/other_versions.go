@@ -32,6 +32,7 @@ type otherVersions struct {
 	works   map[uint64]works // by position, of the records that matter; nil for one that cannot be read any more
 	changed map[uint64]History
 	guesses map[uint64]anyItem
+	beside  bool // the versions beside its items count; not while one of those is read, which takes from these
 }
 
 // anyItem is what an item has from a record of which it may continue any item.
@@ -58,6 +59,7 @@ func (l *Lists) readOtherVersions(ctx context.Context, rec *registrypb.Record, l
 			return nil, err
 		}
 		o.changed[other.GetSeq()] = h
+		o.beside = o.beside || later && (registry.HasUndone(other) || registry.HasUndone(rec))
 	}
 
 	for _, seq := range o.worthReading(later) {
@@ -96,6 +98,11 @@ func (o *otherVersions) worthReading(later bool) (seqs []uint64) {
 		tightens := slices.ContainsFunc(other.GetContinues(), (*registrypb.ItemLink).GetTightened) || len(o.changed[other.GetSeq()].Closed) > 0
 		if later && other.GetSeq() > o.record.GetSeq() && tightens {
 			seqs = append(seqs, other.GetSeq())
+		}
+	}
+	if o.beside {
+		for _, v := range o.lineage.Beside(registry.Version{Record: o.record}) {
+			seqs = append(seqs, v.Link.GetOther())
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(seqs)))
@@ -202,7 +209,7 @@ func (l *Lists) keptWorks(seq uint64) (works, error) {
 	return all, err
 }
 
-// applyTo gives an entry the work of its earlier versions.
+// applyTo gives an entry the work of its earlier versions, and the restrictions of those beside it.
 func (o *otherVersions) applyTo(e *Entry) {
 	if o == nil || e.Item.Accompanying {
 		return
@@ -218,14 +225,42 @@ func (o *otherVersions) applyTo(e *Entry) {
 		}
 		all, e.uncertain = append(all, found...), e.uncertain || uncertain
 	}
+	if o.beside {
+		all = append(all, o.restrictionsBeside(e)...)
+	}
 
 	stated := e.Item
 	if e.Item = Continue(o.record, o.label, stated, all...); e.Item.Correction != nil {
 		e.Item.Correction.Ordinal = e.ID.Ordinal
 	}
 	if e.Item != stated {
-		e.merged = &merge{*stated, *e.Item}
+		e.merged = new(*e.Item)
 	}
+}
+
+// restrictionsBeside returns the labels and terms that an entry has in a cancelled amendment, or has got since its own was cancelled.
+func (o *otherVersions) restrictionsBeside(e *Entry) (all []Work) {
+	for _, v := range o.lineage.Beside(e.Version()) {
+		seq := v.Record.GetSeq()
+		found, known := o.works[seq][v.Ordinal]
+		for _, w := range found {
+			all = append(all, w.Restrictions())
+		}
+		if known {
+			continue
+		}
+
+		// Nobody knows any more how far it was closed, or how long it is kept.
+		w := Work{From: v.Record.GetNumber()}
+		if v.Link.GetTightened() || o.changed[seq].Closed[v.Ordinal] != nil {
+			w.Label = strictestLabel
+		}
+		if o.changed[seq].Extended[v.Ordinal] != nil {
+			w.Term = &Term{Retention: item.Permanent}
+		}
+		all, e.uncertain = append(all, w), true
+	}
+	return all
 }
 
 // closeAsLater gives an entry that has been replaced at least the labels of its later versions.
@@ -306,22 +341,31 @@ func (all works) forAnyItem(number string) anyItem {
 	return guess
 }
 
-// ClosedAt returns a position of the log from which on an item may have had a stricter label from an earlier version than it was
+// ClosedAt returns a position of the log from which on an item may have had a stricter label from another version than it was
 // registered with, or 0 if it never had.
 func (l *Lists) ClosedAt(lineage *registry.Lineage, v registry.Version) (seq uint64, _ error) {
+	others := lineage.Beside(v)
+	for _, cancelled := range others {
+		if cancelled.Link.GetTightened() {
+			seq = max(seq, cancelled.Record.GetSeq())
+		}
+	}
 	for _, earlier := range lineage.Earlier(v) {
 		if earlier.Link.GetCopied() { // its own corrections have the rest
 			break
 		}
-		if earlier.Link.GetClosed() {
+		if others = append(others, earlier); earlier.Link.GetClosed() {
 			seq = max(seq, 1)
 		}
-		lists, err := l.ledger.State().CorrectionsOf(earlier.Link.GetOther())
+	}
+
+	for _, other := range others {
+		lists, err := l.ledger.State().CorrectionsOf(other.Link.GetOther())
 		if err != nil {
 			return 0, err
 		}
 		for _, list := range lists {
-			if hasOrdinal(list.GetClosed(), earlier.Ordinal) || earlier.Ordinal == 0 && len(list.GetClosed()) > 0 {
+			if hasOrdinal(list.GetClosed(), other.Ordinal) || other.Ordinal == 0 && len(list.GetClosed()) > 0 {
 				seq = max(seq, list.GetSeq())
 			}
 		}

@@ -32,10 +32,6 @@ const (
 	// By an appraisal. Only the papers that show a certified term have these:
 	Extended    Reason = "extended"
 	KeptForEver Reason = "kept_for_ever"
-
-	// Of an item whose proof lacks what it has from an earlier version. They are no part of its standing:
-	CorrectedEarlier Reason = "corrected_earlier" // the proof of that version has it
-	KeptFromEarlier  Reason = "kept_from_earlier"
 )
 
 // Change is one thing that has happened to a record.
