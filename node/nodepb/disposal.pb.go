@@ -991,6 +991,7 @@ type DisposedRecord struct {
 	UnverifiedImport  bool                   `protobuf:"varint,90,opt,name=unverified_import,json=unverifiedImport,proto3" json:"unverified_import,omitempty"` // as in DueRecord
 	Code              string                 `protobuf:"bytes,75,opt,name=code,proto3" json:"code,omitempty"`                                                  // of an item: its archival code (档号)
 	SharedFiles       uint32                 `protobuf:"varint,76,opt,name=shared_files,json=sharedFiles,proto3" json:"shared_files,omitempty"`                // of an item: how many of its files stay, because another item has them too
+	VersionOf         string                 `protobuf:"bytes,330,opt,name=version_of,json=versionOf,proto3" json:"version_of,omitempty"`                      // the item or record of this appraisal that it is another version of, and is destroyed with
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1100,6 +1101,13 @@ func (x *DisposedRecord) GetSharedFiles() uint32 {
 		return x.SharedFiles
 	}
 	return 0
+}
+
+func (x *DisposedRecord) GetVersionOf() string {
+	if x != nil {
+		return x.VersionOf
+	}
+	return ""
 }
 
 // DisposalRelease is one registered order.
@@ -1736,7 +1744,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\rdestroy_items\x18L \x01(\rR\fdestroyItems\x12'\n" +
 	"\x0fdestroyed_items\x18M \x01(\rR\x0edestroyedItems\x122\n" +
 	"\x05later\x18\xd2\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12\x15\n" +
-	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\xe7\x02\n" +
+	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\x87\x03\n" +
 	"\x0eDisposedRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1e\n" +
@@ -1751,7 +1759,9 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"size_bytes\x18\b \x01(\x04R\tsizeBytes\x12+\n" +
 	"\x11unverified_import\x18Z \x01(\bR\x10unverifiedImport\x12\x12\n" +
 	"\x04code\x18K \x01(\tR\x04code\x12!\n" +
-	"\fshared_files\x18L \x01(\rR\vsharedFiles\"\xc7\x05\n" +
+	"\fshared_files\x18L \x01(\rR\vsharedFiles\x12\x1e\n" +
+	"\n" +
+	"version_of\x18\xca\x02 \x01(\tR\tversionOf\"\xc7\x05\n" +
 	"\x0fDisposalRelease\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +

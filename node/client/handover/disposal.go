@@ -29,7 +29,7 @@ func DisposalPapers(divisions *registry.DivisionTable, d *nodepb.Disposal) (*app
 			destroyed = 0 // by another order, which these papers do not certify
 		}
 		p.Records = append(p.Records, appraisal.Record{Number: r.GetNumber(), Title: r.GetTitle(), Unit: r.GetRegistrant(), Files: r.GetFiles(),
-			Bytes: r.GetSizeBytes(), DestroyedAt: at(destroyed), Code: r.GetCode(), SharedFiles: uint64(r.GetSharedFiles())})
+			Bytes: r.GetSizeBytes(), DestroyedAt: at(destroyed), Code: r.GetCode(), SharedFiles: uint64(r.GetSharedFiles()), VersionOf: r.GetVersionOf()})
 	}
 	for _, r := range d.GetReleases() {
 		x := appraisal.Release{Repository: r.GetRepository(), Order: r.GetOrder(), At: at(r.GetReleasedAtMillis()), By: r.GetReleasedBy(),

@@ -1,15 +1,25 @@
 package integration
 
 import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"dengbei/node/client/handover"
+	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
 	"dengbei/node/use"
 	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/papers/appraisal"
+	"dengbei/registry/registrypb"
 )
 
 func TestNoEarlierVersionOfADestroyedItemIsGivenOut(t *testing.T) {
@@ -43,13 +53,139 @@ func TestNoEarlierVersionOfADestroyedItemIsGivenOut(t *testing.T) {
 				{"the counter", errorOf(retrieval.ReadersServer{Service: f.Retrieval}.Serve(f.staff, serve)), registry.ErrItemDestroyed},
 				{"its neighbour", view(&nodepb.RecordPageRequest{Item: b}), nil},
 			})
-
-			for _, once := range []bool{false, true} {
-				due := f.dueLines(&nodepb.DueRecordsRequest{EachItemOnce: once})
-				if isListed := strings.Contains(due, a) || strings.Contains(due+",", number+","); !isListed {
-					t.Errorf("the due list is %q; want %s or its record", due, a)
-				}
-			}
 		})
 	}
+}
+
+// destroyedBy returns what an appraisal has destroyed, each other version with the one that took it.
+func destroyedBy(d *nodepb.Disposal) string {
+	var rows []string
+	for _, r := range slices.Concat(d.GetRecords(), d.GetItems()) {
+		if r.GetDestroyedAtMillis() != 0 {
+			rows = append(rows, strings.TrimSuffix(r.GetNumber()+"<"+r.GetVersionOf(), "<"))
+		}
+	}
+	return strings.Join(rows, " ")
+}
+
+func (d *itemDesk) disposalPapers(x *nodepb.Disposal, kind appraisal.Kind) string {
+	d.t.Helper()
+	papers, err := handover.DisposalPapers(d.Ledger.State().Divisions(), x)
+	must(d.t, err)
+	var page strings.Builder
+	must(d.t, appraisal.Render(&page, papers, "en", kind))
+	return page.String()
+}
+
+func (d *itemDesk) restoredWhole(rec *registrypb.Record) string {
+	d.t.Helper()
+	req := &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{rec.GetNumber()}}}
+	return d.Restored(d.t, d.Caller(d.t, "custodian", identity.Custodian), req).Payload()
+}
+
+func TestADestructionTakesTheEarlierVersions(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	first := f.idOf("A")
+	f.correct("A", "题名=简章")
+	f.row("A").page = "a2"
+	f.amend()
+	second := f.idOf("A")
+	f.amend("A")
+	third := f.idOf("A")
+
+	d := f.Destroy(third)
+	wantEqual(t, "what is destroyed", destroyedBy(d), fmt.Sprintf("%s<%s %s<%s %s", first, third, second, third, third))
+	for _, kind := range []appraisal.Kind{appraisal.PaperList, appraisal.PaperCertificate} {
+		wantEqual(t, "the other versions on the "+string(kind), strings.Count(f.disposalPapers(d, kind), "Another version of "+third), 2)
+	}
+
+	own := f.Sound(t)
+	wantEqual(t, "a, a2 and b are stored", fmt.Sprint(servicetest.Has(own, "a"), servicetest.Has(own, "a2"), servicetest.Has(own, "b")), "false false true")
+	wantEqual(t, "the first record", wordsIn(f.restoredWhole(f.first), "A.txt=a", "B.txt=b"), "B.txt=b")
+	f.wantItems(untouchedB, untouchedC)
+}
+
+func TestARecordOfEarlierVersionsIsDestroyedWhole(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	later := f.amend().GetNumber()
+	wantEqual(t, "what is destroyed", destroyedBy(f.Destroy(later)), f.first.GetNumber()+"<"+later+" "+later)
+}
+
+func TestAGuessedEarlierVersionIsNotDestroyed(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.row("A").title, f.row("A").page = "合同", "other"
+	f.amend()
+	wantEqual(t, "what is destroyed", destroyedBy(f.Destroy(servicetest.ItemID(f.newest, 1))), servicetest.ItemID(f.newest, 1))
+}
+
+func TestAnEarlierVersionHasTheTermThatOfficersHaveShortened(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.row("A").term = "永久"
+	f.amend()
+	mistyped := f.idOf("A")
+	f.row("A").term = "10年"
+	f.amend()
+
+	f.correct("A", "保管期限=10年")
+	f.Destroy(f.idOf("A"))
+	wantEqual(t, "the version that says 永久 is destroyed", f.isDestroyed(mistyped), true)
+}
+
+func TestEarlierVersionsWaitWithAHeldOne(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	earlier := f.idOf("A")
+	f.rows = append(f.rows, folderRow{"D", "报表", "10年", "", "d"})
+	f.amend()
+
+	d, err := f.Decide(appraisal.Destroy, f.idOf("A"), f.idOf("D"))
+	must(t, err)
+	f.hold(f.idOf("D"))
+	wantErrors(t, []refusal{{"the release", errorOf(f.Release(d)), registry.ErrHeld}})
+	wantEqual(t, "the earlier version is destroyed", f.isDestroyed(earlier), false)
+}
+
+// The first version of J-1 lies in a container, which no order can cut.
+func TestAnEarlierVersionThatCannotBeDestroyedIsNamedAndStaysIn(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	v := newVault(t)
+	d := newItemDesk(t, v.Centre)
+	files := amendedTable("J-1,招工,a.txt", "J-2,调资,b.txt")
+	first := d.Listed("table", servicetest.Zipped(t, files))
+	later := d.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: first.GetNumber()}, files)
+	d.ListItems(t)
+	d.Catalogued(t)
+	wantEqual(t, "the container before", strings.HasPrefix(d.restoredWhole(first), "移交.zip=PK"), true)
+
+	doomed := d.idOf("J-1")
+	earlier := d.show(doomed).GetEarlierVersions()[0]
+	done := d.Destroy(doomed)
+	wantEqual(t, "what is destroyed", destroyedBy(done), doomed)
+	wantEqual(t, "the certificate", wordsIn(d.disposalPapers(done, appraisal.PaperCertificate), earlier, "could not be destroyed with it"),
+		earlier+" could not be destroyed with it")
+
+	given := &servicetest.Received{Ctx: d.Caller(t, "custodian", identity.Custodian)}
+	err := retrieval.UsesServer{Service: d.Retrieval}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{first.GetNumber()}}}, given)
+	wantErrors(t, []refusal{{"a restore of the first record", err, registry.ErrItemDestroyed}})
+	wantEqual(t, "what it gives", given.Payload(), "no data/移交.zip ITEM_DESTROYED")
+	wantEqual(t, "the later one", wordsIn(d.restoredWhole(later), "a.txt的正文", "b.txt的正文"), "b.txt的正文")
+
+	d.Certify(t)
+	v.fill("r", 0)
+	var onSet []string
+	must(t, filepath.WalkDir(v.dir, func(_ string, e fs.DirEntry, err error) error {
+		onSet = append(onSet, e.Name())
+		return err
+	}))
+	wantEqual(t, "the readable set", wordsIn(strings.Join(onSet, " "), "移交.zip", "b.txt"), "b.txt")
 }

@@ -102,7 +102,7 @@ func TestEndingTermsHaveEachItemOnce(t *testing.T) {
 	wantEqual(t, "the items", once(), f.idOf("B")+", "+f.idOf("C"))
 
 	f.Destroy(f.idOf("B"))
-	wantEqual(t, "with an earlier version that is left", once(), f.idOf("C")+", "+servicetest.ItemID(f.first, 2))
+	wantEqual(t, "after a destruction", once(), f.idOf("C"))
 }
 
 func TestEndingTermsHaveARepeatedImportOnce(t *testing.T) {
@@ -128,6 +128,40 @@ func TestTheNeighboursOfAHeldItemAreDueByThemselves(t *testing.T) {
 
 	f.hold(f.first.GetNumber())
 	wantEqual(t, "under a hold of all", f.dueLines(&nodepb.DueRecordsRequest{}), f.first.GetNumber()+" held")
+}
+
+func TestRemindersLeaveOutWhatAHoldKeeps(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	wantReminded := func(when string, want int) {
+		t.Helper()
+		f.Catalogued(t)
+		must(t, errorOf(f.Preservation.ReadTerms(t.Context(), time.Now().Add(time.Hour))))
+		wantUnappraised(t, f.ItemDisposal, when, want)
+	}
+
+	wantReminded("at first", 1)
+	f.hold(f.first.GetNumber())
+	wantReminded("under a hold of the record", 0)
+	must(t, f.lift(f.first.GetNumber()))
+	wantReminded("after its end", 1)
+
+	f.hold(f.idOf("A"))
+	f.hold(f.idOf("B"))
+	wantReminded("while one item is free", 1)
+	f.extend("C", 2090)
+	wantReminded("while only held items are due", 0)
+	must(t, f.lift(f.idOf("A")))
+	wantReminded("once one of them is free", 1)
+}
+
+func TestRemindersKnowTheHoldOfAnEarlierVersion(t *testing.T) {
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.hold(f.first.GetNumber())
+	f.amend()
+	wantUnappraised(t, f.ItemDisposal, "after the amendment", 0)
 }
 
 func TestTheConversionOfAHeldItemIsNotAppraisedForDestruction(t *testing.T) {

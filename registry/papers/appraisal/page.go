@@ -50,7 +50,7 @@ type Papers struct {
 	ID         string
 	Authority  string // its name
 	Report     *Report
-	Records    []Record // those of the report, and the new scans that are destroyed with them
+	Records    []Record // those of the report, and the new scans and other versions that are destroyed with them
 	PreparedBy string
 	PreparedAt time.Time
 	ApprovedBy string
@@ -70,6 +70,7 @@ type Record struct {
 
 	Code        string // of an item: its archival code (档号)
 	SharedFiles uint64 // of an item: how many of its files stay with another item
+	VersionOf   string // what the report names, if this is destroyed as another version of it
 }
 
 // Release is one registered order (销毁令).
@@ -211,7 +212,7 @@ func (p page) Rows() (out []row) {
 	return out
 }
 
-// rowsWithScans adds the new scans, which have no verdict of their own.
+// rowsWithScans adds the new scans and other versions, which have no verdict of their own.
 func (p page) rowsWithScans() []row {
 	rows, appraised := p.Rows(), map[string]bool{}
 	for _, r := range rows {

@@ -75,13 +75,14 @@ type disposedRecordView struct {
 
 	Code        string `json:"code,omitempty"`         // of an item
 	SharedFiles uint32 `json:"shared_files,omitempty"` // of an item: they stay with another one
+	VersionOf   string `json:"version_of,omitempty"`   // it is destroyed as another version of that
 }
 
 func disposedOf(all []*nodepb.DisposedRecord) (views []disposedRecordView) {
 	for _, r := range all {
 		views = append(views, disposedRecordView{Number: r.GetNumber(), Title: r.GetTitle(), Verdict: cmp.Or(keptUntil(r.GetKeepUntilMillis()), "destroy"),
 			Destroyed: term.Instant(r.GetDestroyedAtMillis()), Held: r.GetHeld(), Code: r.GetCode(), SharedFiles: r.GetSharedFiles(),
-			UnverifiedImport: r.GetUnverifiedImport()})
+			UnverifiedImport: r.GetUnverifiedImport(), VersionOf: r.GetVersionOf()})
 	}
 	return views
 }
@@ -176,6 +177,9 @@ func (v disposalView) text(w io.Writer) {
 		}
 		if r.UnverifiedImport && r.Destroyed == "" {
 			what += "; warning: " + unverifiedImport
+		}
+		if r.VersionOf != "" {
+			what += "; another version of " + r.VersionOf
 		}
 		if r.SharedFiles > 0 {
 			what += fmt.Sprintf("; shared files that stay: %d", r.SharedFiles)

@@ -175,7 +175,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 		return nil, err
 	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
-		LeftOut: hasLeftOut(rec), RetentionYears: int32(t.Retention), UnverifiedImport: s.unverifiedImport(ctx, rec),
+		LeftOut: registry.PartlyInForce(rec), RetentionYears: int32(t.Retention), UnverifiedImport: s.unverifiedImport(ctx, rec),
 		UntilMillis: call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: s.isHeld(rec)}, nil
 }
 
@@ -216,6 +216,9 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 			return nil, err
 		}
 		a.Records = append(a.Records, x)
+	}
+	if err := s.addVersions(ctx, a); err != nil {
+		return nil, err
 	}
 	if err := s.checkVersions(doomedItems(a)); err != nil {
 		return nil, err
@@ -291,7 +294,7 @@ func (s *Service) mayGo(ctx context.Context, rec *registrypb.Record) error {
 	case until.After(time.Now()):
 		return fmt.Errorf("%w: its retention term ends on %s, and nothing is destroyed before: %w",
 			message.New("about.record", "record", rec.GetNumber()), registry.FormatTime(until.UnixMilli()), rpc.ErrState)
-	case hasLeftOut(rec):
+	case registry.PartlyInForce(rec): // it is no mere older version
 		return message.New("amendment.not_disposed", "record", rec.GetNumber()).Wrap(rpc.ErrState)
 	}
 	return s.records.KeptAsOriginal(rec)
@@ -663,6 +666,9 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 		v.Records = append(v.Records, r)
 	}
 	if v.Items, err = s.itemViews(ctx, d.GetAppraisal()); err != nil {
+		return nil, err
+	}
+	if err := s.markVersions(d.GetAppraisal(), v); err != nil {
 		return nil, err
 	}
 	for _, x := range d.GetReleases() {

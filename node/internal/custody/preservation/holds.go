@@ -252,16 +252,23 @@ func (s *Service) checkNotHeld(doomed []*registrypb.AppraisedItems) error {
 	return nil
 }
 
-// isHeldIn reports whether a hold stops what an appraisal destroys of a record. Scans wait with all that waits of their items' records.
+// isHeldIn reports whether a hold stops what an appraisal destroys of a record. Scans wait with all that waits of their items' records,
+// and earlier versions with all that waits of the later records.
 func (s *Service) isHeldIn(a *registrypb.Appraisal, rec *registrypb.Record, ordinals ...uint32) bool {
 	o, err := s.lists.Original(rec)
 	if err != nil || s.isHeld(rec, ordinals...) {
 		return true
 	}
 
-	return o.Scans && slices.ContainsFunc(doomedItems(a), func(x *registrypb.AppraisedItems) bool {
-		return slices.ContainsFunc(o.Parts(), func(part recordinfo.Original) bool {
-			return part.Record.GetSeq() == x.GetSeq() && s.isHeld(part.Record, x.GetOrdinals()...)
-		})
+	lineage := s.ledger.State().Lineage()
+	leading := slices.DeleteFunc(slices.Clone(lineage.Related(rec)), func(other *registrypb.Record) bool { return other.GetSeq() < rec.GetSeq() })
+	for _, part := range o.Parts() {
+		if o.Scans {
+			leading = append(leading, part.Record)
+		}
+	}
+
+	return lineage.Err() != nil || slices.ContainsFunc(doomedItems(a), func(x *registrypb.AppraisedItems) bool {
+		return slices.ContainsFunc(leading, func(r *registrypb.Record) bool { return r.GetSeq() == x.GetSeq() && s.isHeld(r, x.GetOrdinals()...) })
 	})
 }

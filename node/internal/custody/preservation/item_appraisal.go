@@ -40,10 +40,12 @@ func (s *Service) appraisedItems(ctx context.Context, report *appraisal.Report) 
 		}
 		all = append(all, verdicts...)
 	}
-	slices.SortFunc(all, func(x, y *registrypb.AppraisedItems) int {
-		return cmp.Or(cmp.Compare(x.GetSeq(), y.GetSeq()), cmp.Compare(x.GetKeepUntilMillis(), y.GetKeepUntilMillis()))
-	})
+	slices.SortFunc(all, byRecordAndTerm)
 	return all, nil
+}
+
+func byRecordAndTerm(x, y *registrypb.AppraisedItems) int {
+	return cmp.Or(cmp.Compare(x.GetSeq(), y.GetSeq()), cmp.Compare(x.GetKeepUntilMillis(), y.GetKeepUntilMillis()))
 }
 
 func (s *Service) appraisedItemsOf(ctx context.Context, number string, byVerdict map[int][]uint32) (all []*registrypb.AppraisedItems, err error) {
@@ -134,23 +136,31 @@ func (s *Service) itemsMayGo(ctx context.Context, rec *registrypb.Record, items 
 	}
 	staying := items.staying(among(ordinals))
 	for _, x := range named {
-		switch {
-		case x.end == unknownEnd:
-			return fmt.Errorf("item %s has no retention term: give it one first, in an appraisal: %w", x.id, rpc.ErrState)
-		case x.end == never:
-			return fmt.Errorf("item %s is kept for ever (永久), and is never destroyed: %w", x.id, rpc.ErrState)
-		case !x.end.before(time.Now()):
-			return fmt.Errorf("item %s: its retention term ends on %s, and nothing is destroyed before: %w", x.id, registry.FormatTime(x.end.millis()), rpc.ErrState)
-		case x.scanOnly:
-		case len(x.Files) == 0:
-			return message.New("item_disposal.entry_stays", "item", x.id.String()).Wrap(rpc.ErrState)
-		case staying.count(x) == len(x.Files):
-			return message.New("item_disposal.file_stays", "item", x.id.String(), "path", storedFile(x.Files[0])).Wrap(rpc.ErrState)
+		if err := x.mayGo(staying); err != nil {
+			return err
 		}
 	}
 
 	if slices.ContainsFunc(named, s.keptAsOriginals(ctx, rec)) {
 		return s.records.KeptAsOriginal(rec)
+	}
+	return nil
+}
+
+// mayGo returns why an item has to stay, by its term and its files.
+func (x *keptItem) mayGo(staying stayingFiles) error {
+	switch {
+	case x.end == unknownEnd:
+		return fmt.Errorf("item %s has no retention term: give it one first, in an appraisal: %w", x.id, rpc.ErrState)
+	case x.end == never:
+		return fmt.Errorf("item %s is kept for ever (永久), and is never destroyed: %w", x.id, rpc.ErrState)
+	case !x.end.before(time.Now()):
+		return fmt.Errorf("item %s: its retention term ends on %s, and nothing is destroyed before: %w", x.id, registry.FormatTime(x.end.millis()), rpc.ErrState)
+	case x.scanOnly:
+	case len(x.Files) == 0:
+		return message.New("item_disposal.entry_stays", "item", x.id.String()).Wrap(rpc.ErrState)
+	case staying.count(x) == len(x.Files):
+		return message.New("item_disposal.file_stays", "item", x.id.String(), "path", storedFile(x.Files[0])).Wrap(rpc.ErrState)
 	}
 	return nil
 }

@@ -206,7 +206,7 @@ func (s *Service) DueItems(ctx context.Context, horizon time.Time) ([]*nodepb.Du
 			ends = s.firstEnds(rec, items)
 			_ = s.catalogue.PutItemTerms(ctx, ends) // as in itemsIfDue
 		}
-		if !termEnd(ends.Alone).before(horizon) {
+		if !termEnd(ends.Alone).before(horizon) || s.holdsAllThatIsDue(ctx, rec, horizon) {
 			continue
 		}
 		if reminder.Count++; reminder.GetCount() == 1 || ends.Alone < reminder.GetUntilMillis() {

@@ -58,6 +58,8 @@ type keptItem struct {
 	least     termEnd // no term that it is given may end earlier, even if its own is not known
 	destroyed bool
 	scanOnly  bool // it was registered without files, and has a new scan
+
+	isShortened bool // two officers have shortened its term, in this version or a later one
 }
 
 // storedFile returns the path in its record's payload of the file that holds f.
@@ -103,6 +105,7 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 			years = 0
 		}
 		x := keptItem{Item: it, id: c.ID, end: endOf(it.Year, years), destroyed: c.Destroyed(), scanOnly: len(it.Files) == 0 && len(c.Description.Files) > 0}
+		x.isShortened = hasShortenedTerm(it)
 		if folder && !hasCorrectedTerm(it) {
 			x.end = endOf(whole.Formed, whole.Retention)
 		} else if folder && !hasShortenedTerm(it) {

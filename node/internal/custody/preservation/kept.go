@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -14,6 +16,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/inspection"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
@@ -23,6 +26,7 @@ import (
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -34,7 +38,11 @@ type kept struct {
 	nodes  map[string]*repository.Node            // of the payload, by path
 	pace   func(ctx context.Context, n int) error // called for every n bytes read; nil: nothing holds the reading up
 
-	destroyed int // files that left it by order
+	isPartial bool // files have left it by order, or are not looked at
+
+	// Of a part of a record, whose files may lie in a container:
+	payload *itemlist.Payload
+	files   map[string]item.File // by their full paths
 }
 
 // openKept reads all of a record's bag but the payload: see [storedbag.RegisteredBag.Contents].
@@ -44,7 +52,7 @@ func openKept(ctx context.Context, bag *storedbag.RegisteredBag, pace func(conte
 	if err != nil {
 		return nil, err
 	}
-	k.record, k.nodes, k.destroyed = contents.Record, contents.Nodes, contents.Destroyed
+	k.record, k.nodes, k.isPartial = contents.Record, contents.Nodes, contents.Destroyed > 0
 	return k, nil
 }
 
@@ -54,6 +62,15 @@ func (k *kept) open(node *repository.Node) *keptFile {
 
 // Open gives the inspection a file of the payload.
 func (k *kept) Open(_ int, path string) (io.ReadCloser, error) {
+	if f, ok := k.files[path]; ok {
+		file, err := k.payload.Open(f)
+		opened := &keptFile{file: file, kept: k}
+		if err != nil {
+			return nil, opened.after(0, err)
+		}
+		return opened, nil
+	}
+
 	node := k.nodes[intake.StoredPath(path)]
 	if node == nil {
 		return nil, fmt.Errorf("%s: %w", path, fournature.ErrUnreadable)
@@ -63,7 +80,10 @@ func (k *kept) Open(_ int, path string) (io.ReadCloser, error) {
 
 // keptFile is a file in the repository that is read at the pace of its record's inspection.
 type keptFile struct {
-	file *restore.File
+	file interface {
+		io.ReadCloser
+		io.ReaderAt
+	}
 	kept *kept
 }
 
@@ -125,6 +145,37 @@ func (s *Service) InspectBag(ctx context.Context, rec *registrypb.Record, bag *s
 	if err != nil {
 		return nil, err
 	}
+	return s.inspectOpened(ctx, rec, k, scheme, options, afterwards)
+}
+
+// InspectFiles is [Service.InspectBag] for some files of a record's items. It looks at nothing else, not even in their container.
+func (s *Service) InspectFiles(ctx context.Context, rec *registrypb.Record, bag *storedbag.RegisteredBag, files []item.File, scheme fournature.Scheme,
+	options fournature.Options, pace func(context.Context, int) error, afterwards func() (fournature.Reading, error)) (*fournature.Report, error) {
+	k, err := openKept(ctx, bag, pace)
+	if err != nil {
+		return nil, err
+	}
+	if k.payload, err = s.lists.OpenPayload(ctx, rec); err != nil {
+		return nil, err
+	}
+	defer k.payload.Close() // it is only read
+
+	k.isPartial, k.record.Files, k.nodes, k.files = true, nil, nil, map[string]item.File{}
+	for _, f := range files {
+		sha256, errSHA256 := digest.Parse(f.SHA256)
+		sm3, err := digest.Parse("sm3:" + f.SM3)
+		if err = errors.Join(errSHA256, err); err != nil {
+			return nil, err
+		}
+		k.files[f.FullPath()] = f
+		k.record.Files = append(k.record.Files, intake.File{Path: f.FullPath(), SizeBytes: f.SizeBytes, SHA256: sha256, SM3: sm3})
+	}
+	slices.SortFunc(k.record.Files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
+	return s.inspectOpened(ctx, rec, k, scheme, options, afterwards)
+}
+
+func (s *Service) inspectOpened(ctx context.Context, rec *registrypb.Record, k *kept, scheme fournature.Scheme, options fournature.Options,
+	afterwards func() (fournature.Reading, error)) (*fournature.Report, error) {
 	p := fournature.Package{
 		Submission: &intake.Submission{Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Records: []intake.Record{k.record}},
 		Open:       k.Open,
@@ -132,13 +183,13 @@ func (s *Service) InspectBag(ctx context.Context, rec *registrypb.Record, bag *s
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), 1, s.pipeline.UseFormats()
 	_, sizeBytes := p.Submission.Totals()
 	options.Patience = ingest.InspectionTime + time.Duration(sizeBytes/ingest.InspectionSecondSize)*time.Second
-	if rate := s.cfg.Preservation.BytesPerSecond; rate > 0 && pace != nil {
+	if rate := s.cfg.Preservation.BytesPerSecond; rate > 0 && k.pace != nil {
 		options.Patience += time.Duration(sizeBytes/rate) * time.Second
 	}
 	if err := reading.Add(ctx, &p); err != nil {
 		return nil, err
 	}
-	if k.destroyed > 0 { // the delivery's own catalogue and manifests still list what is gone
+	if k.isPartial { // the delivery's own catalogue and manifests still list what is gone
 		p.Readings = nil
 	}
 	p.Afterwards = afterwards

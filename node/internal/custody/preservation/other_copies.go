@@ -35,6 +35,7 @@ func (s *Service) addOtherCopies(ctx context.Context, v *nodepb.DisposalRelease,
 	}
 	hidden, _ := s.keys.OpenHidden(x.GetSealed()) // without the key, the order says that nothing was compared
 	add("conversion", strings.Fields(hidden.Fields[hiddenConverted])...)
+	add("version", strings.Fields(hidden.Fields[hiddenVersions])...)
 	given, err := s.givenOut(x)
 	v.OtherCopies = append(v.OtherCopies, given...)
 	return err

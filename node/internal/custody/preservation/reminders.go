@@ -17,7 +17,7 @@ import (
 )
 
 // Reminders count records by the terms that they were registered with, which costs nothing for each record. This file corrects them for
-// the few whose term is another by now.
+// the few whose term is another by now, or that a hold keeps.
 
 // termChanges is what has happened to those records, by position.
 type termChanges struct {
@@ -44,6 +44,10 @@ func (s *Service) termChanges(ctx context.Context, counts func(*registrypb.Dispo
 	}
 
 	note := func(seq uint64, doomed bool) { c.listed[seq] = c.listed[seq] || doomed }
+	held, errHeld := s.heldRecords()
+	for _, seq := range held {
+		note(seq, false)
+	}
 	for _, d := range appraisals {
 		for _, x := range d.GetAppraisal().GetRecords() {
 			note(x.GetSeq(), d.GetStopped() == nil && x.GetKeepUntilMillis() == 0 && counts(d))
@@ -52,7 +56,44 @@ func (s *Service) termChanges(ctx context.Context, counts func(*registrypb.Dispo
 			note(x.GetSeq(), false)
 		}
 	}
-	return c, errors.Join(errAppraisals, errUncounted, err)
+	return c, errors.Join(errAppraisals, errUncounted, errHeld, err)
+}
+
+// heldRecords returns the positions of this centre's records that a hold may keep, wholly or in part.
+func (s *Service) heldRecords() (seqs []uint64, _ error) {
+	state := s.ledger.State()
+	entered, err := state.RecordsWithHolds()
+	if err != nil {
+		return nil, err
+	}
+
+	lineage := state.Lineage()
+	for _, seq := range entered {
+		rec, err := state.RecordBySeq(seq)
+		if err != nil {
+			return nil, err
+		}
+		if state.Keeps(s.cfg.Centre, rec) {
+			for _, r := range append(lineage.Related(rec), rec) {
+				seqs = append(seqs, r.GetSeq())
+			}
+		}
+	}
+	return seqs, lineage.Err()
+}
+
+// holdsAllThatIsDue reports whether holds leave nothing of a record to destroy before a horizon. It is false if that cannot be read.
+func (s *Service) holdsAllThatIsDue(ctx context.Context, rec *registrypb.Record, horizon time.Time) bool {
+	holds := slices.DeleteFunc(s.ledger.State().Lineage().Holds(registry.Version{Record: rec}), func(h registry.Hold) bool { return !h.InForce() })
+	isOfAll := func(h registry.Hold) bool { return h.Record.GetSeq() == rec.GetSeq() && len(h.GetItems()) == 0 }
+	if len(holds) == 0 || slices.ContainsFunc(holds, isOfAll) {
+		return len(holds) > 0
+	}
+
+	items, err := s.itemsOf(ctx, rec)
+	isHeld := s.heldTest(rec)
+	isFree := func(x keptItem) bool { return x.hasContent() && x.end.before(horizon) && !isHeld(uint32(x.id.Ordinal)) }
+	return err == nil && !slices.ContainsFunc(items, isFree)
 }
 
 // WithCurrentTerms corrects the reminders of terms in a list.
@@ -129,7 +170,7 @@ func (s *Service) withCurrentTerms(ctx context.Context, items []*nodepb.DueItem,
 		if n := count(rec.GetRegistrant(), registered); *n > 0 {
 			*n--
 		}
-		if end := changes.endOf(rec, termEnd(registered)); end != 0 && end.before(horizon) {
+		if end := changes.endOf(rec, termEnd(registered)); end != 0 && end.before(horizon) && !s.holdsAllThatIsDue(ctx, rec, horizon) {
 			*count(rec.GetRegistrant(), int64(end))++
 		}
 	}

@@ -22,6 +22,7 @@ const (
 	hiddenSharing    = "kept_by"
 	hiddenUnsearched = "unsearched"
 	hiddenConverted  = "converted"
+	hiddenVersions   = "versions"
 )
 
 // How many records an order names that have the same files, or other formats of them. Of the rest it names the repositories.
@@ -69,10 +70,15 @@ func (d *Destruction) sealSharing(ctx context.Context, unsearched []string) erro
 		}
 		converted = append(converted, others[:min(len(others), maxConverted-len(converted))]...)
 	}
+	versions, err := d.stayingVersions(ctx)
+	if err != nil {
+		return err
+	}
 	hidden, err := s.keys.OpenHidden(d.Order.GetSealed())
 	if err != nil {
 		return err
 	}
+	hidden.Fields[hiddenVersions] = strings.Join(versions, " ")
 	hidden.Fields[hiddenSharing] = strings.Join(numbers, " ")
 	hidden.Fields[hiddenConverted] = strings.Join(slices.Compact(slices.Sorted(slices.Values(converted))), " ")
 	hidden.Fields[hiddenUnsearched] = strings.Join(slices.Compact(slices.Sorted(slices.Values(append(unsearched, unlisted...)))), " ")

@@ -28,17 +28,16 @@ func (s *Service) lastVersionEnd(ctx context.Context, rec *registrypb.Record) (t
 		return last, lineage.Err()
 	}
 
-	ends, err := s.laterEnds(ctx, rec)
-	for _, end := range ends {
-		last = max(last, end)
+	later, err := s.nextVersions(ctx, rec)
+	for _, x := range later {
+		last = max(last, x.end)
 	}
 	return last, errors.Join(err, lineage.Err())
 }
 
-// laterEnds returns by ordinal the ends of the terms that a record's items have in their next versions. A version that states no term
-// has the earlier one's.
-func (s *Service) laterEnds(ctx context.Context, rec *registrypb.Record) (map[int]termEnd, error) {
-	ends, lists := map[int]termEnd{}, map[uint64]keptItems{}
+// nextVersions returns by ordinal those of a record's items, with their terms. One that states no term is left out: it has the earlier one's.
+func (s *Service) nextVersions(ctx context.Context, rec *registrypb.Record) (map[int]*keptItem, error) {
+	next, lists := map[int]*keptItem{}, map[uint64]keptItems{}
 	for _, link := range rec.GetContinuedBy() {
 		later, err := s.ledger.State().BehindBlock(link.GetOther())
 		if err != nil {
@@ -56,18 +55,29 @@ func (s *Service) laterEnds(ctx context.Context, rec *registrypb.Record) (map[in
 		for i := range int(link.GetCount()) {
 			items, at := lists[later.GetSeq()], int(link.GetOtherFirst())+i-1
 			if at < len(items) && items[at].end != unknownEnd && !items[at].destroyed {
-				ends[int(link.GetFirst())+i] = items[at].end
+				x := items[at]
+				x.isShortened = x.isShortened && !link.GetGuessed()
+				next[int(link.GetFirst())+i] = &x
 			}
 		}
 	}
-	return ends, nil
+	return next, nil
 }
 
-// keepAsLater gives a record's items at least the terms of their later versions.
+// keepAsLater gives a record's items at least the terms of their later versions. A term that two officers have shortened there is the item's.
 func (s *Service) keepAsLater(ctx context.Context, rec *registrypb.Record, items keptItems) error {
-	ends, err := s.laterEnds(ctx, rec)
+	next, err := s.nextVersions(ctx, rec)
 	for i := range items {
-		items[i].least, items[i].end = max(items[i].least, ends[i+1]), max(items[i].end, ends[i+1])
+		x, later := &items[i], next[i+1]
+		if later == nil {
+			continue
+		}
+
+		if later.isShortened {
+			x.least, x.end, x.isShortened = later.least, later.end, true
+		} else {
+			x.least, x.end = max(x.least, later.end), max(x.end, later.end)
+		}
 	}
 	return err
 }

@@ -79,9 +79,9 @@ type exported struct {
 	in *registrypb.TransferredRecord
 }
 
-// lacks reports an item of a superseded record that was not transferred.
+// lacks reports what was not transferred of a superseded record: its other items, and the catalogue that describes them too.
 func (rec exported) lacks(c *itemlist.Current) bool {
-	return !c.Item.Accompanying && !takes(rec.in, c.ID.Ordinal)
+	return isPart(rec.in) && c.Item.Accompanying || !takes(rec.in, c.ID.Ordinal)
 }
 
 // Export implements [nodepb.CustodyServer].
@@ -200,8 +200,8 @@ func (rec exported) omits(sharing itemlist.Sharing, c *itemlist.Current) bool {
 	secret := slices.ContainsFunc(c.Renditions, func(r itemlist.Rendition) bool {
 		return !visibility.Exportable(visibility.Of(r.Record, r.ID.Ordinal, r.Item))
 	})
-	withdrawn := isPart(rec.in) && !c.Item.Accompanying && !c.InForce()
-	return secret || withdrawn || shared != nil || c.Destroyed() || c.Unread != nil
+	withdrawn := isPart(rec.in) && !c.InForce()
+	return secret || withdrawn || shared != nil || c.Disposed() || c.Unread != nil
 }
 
 func (e *export) write(ctx context.Context) error {
@@ -290,7 +290,7 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := e.writeUnlisted(ctx, rec.Record, listed, open); err != nil {
+	if err := e.writeUnlisted(ctx, rec, listed, open); err != nil {
 		return err
 	}
 	history, err := e.history(rec.Record)
@@ -319,8 +319,8 @@ func noteArchived(it *item.Item, rec *registrypb.Record) {
 }
 
 // writeUnlisted adds what belongs to no item: the record's own description, and files such as the unit's catalogue.
-func (e *export) writeUnlisted(ctx context.Context, rec *registrypb.Record, listed map[string]bool, open opener) error {
-	bag, err := e.c.Repositories.OpenReadableBag(ctx, rec)
+func (e *export) writeUnlisted(ctx context.Context, rec exported, listed map[string]bool, open opener) error {
+	bag, err := e.c.Repositories.OpenReadableBag(ctx, rec.Record)
 	if err != nil {
 		return err
 	}
@@ -329,7 +329,7 @@ func (e *export) writeUnlisted(ctx context.Context, rec *registrypb.Record, list
 		return err
 	}
 	for _, f := range contents.Record.Files {
-		if !listed[f.Path] {
+		if !listed[f.Path] && !isPart(rec.in) {
 			if err := e.tree.accompanying(rec.GetNumber(), item.File{Path: f.Path, SizeBytes: f.SizeBytes, SHA256: f.SHA256.Hex(), SM3: f.SM3.Hex()}, open); err != nil {
 				return err
 			}

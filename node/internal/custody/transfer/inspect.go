@@ -269,9 +269,6 @@ func (s *Service) report(ctx context.Context, rec *registrypb.Record, opening st
 	if err != nil {
 		return nil, "", err
 	}
-	if taken != nil {
-		bag.Skipped = taken.skipped
-	}
 	contents, err := contentsOf(ctx, bag)
 	if err != nil {
 		return nil, "", err
@@ -279,6 +276,10 @@ func (s *Service) report(ctx context.Context, rec *registrypb.Record, opening st
 	yield := func(ctx context.Context, _ int) error { return s.c.Repositories.Urgent.Wait(ctx) }
 	identity := func() (fournature.Reading, error) { // the bag's manifests were compared with the certificate
 		return fournature.Reading{Tool: fournature.Tool{Name: "dengbei-stored", Version: "1"}, Items: []string{"1-14"}}, nil
+	}
+	if taken != nil {
+		report, err := s.c.Preservation.InspectFiles(ctx, rec, bag, taken.files, scheme, options, yield, identity)
+		return report, contents.Record.Opening, err
 	}
 	report, err := s.c.Preservation.InspectBag(ctx, rec, bag, scheme, options, yield, identity)
 	return report, contents.Record.Opening, err

@@ -37,8 +37,8 @@ type part struct {
 	Retention []string `json:"retention,omitempty"`
 	Years     [2]int   `json:"years"`
 
-	rows    []item.Row
-	skipped map[string]bool // stored files that only the other items have
+	rows  []item.Row
+	files []item.File
 }
 
 // readPart returns nil for a record that is transferred as a whole.
@@ -49,18 +49,13 @@ func (s *Service) readPart(ctx context.Context, in *registrypb.TransferredRecord
 	}
 
 	var sum item.Contents
-	p, files, stored := &part{skipped: map[string]bool{}}, map[item.File]bool{}, map[string]bool{}
+	files := map[item.File]bool{}
 	err = s.c.Lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
-		taken := !it.Accompanying && takes(in, id.Ordinal)
-		if taken {
+		if !it.Accompanying && takes(in, id.Ordinal) {
 			sum.Add(it)
 			sum.AddRow(it, recordinfo.TitleWithheld(it))
-		}
-		for _, f := range it.Files {
-			if name := cmp.Or(f.Container, f.Path); taken {
-				files[f], stored[name] = true, true
-			} else if !it.Accompanying {
-				p.skipped[name] = true
+			for _, f := range it.Files {
+				files[f] = true
 			}
 		}
 		return nil
@@ -69,9 +64,9 @@ func (s *Service) readPart(ctx context.Context, in *registrypb.TransferredRecord
 		return nil, err
 	}
 
-	maps.DeleteFunc(p.skipped, func(name string, _ bool) bool { return stored[name] })
+	p := &part{Files: uint64(len(files)), files: slices.Collect(maps.Keys(files))}
 	for f := range files {
-		p.Files, p.SizeBytes = p.Files+1, p.SizeBytes+uint64(f.SizeBytes)
+		p.SizeBytes += uint64(f.SizeBytes)
 	}
 	p.Items, p.Fonds, p.Retention, p.Years, p.rows = sum.Items, sum.Fonds, sum.Retention, [2]int{sum.FirstYear, sum.LastYear}, sum.Rows
 	return p, nil

@@ -97,10 +97,6 @@ func (b *RegisteredBag) Contents(ctx context.Context, open func(*repository.Node
 		}
 	}
 	for _, f := range files {
-		if b.Skipped[f.Path] {
-			c.Destroyed++
-			continue
-		}
 		c.Record.Files = append(c.Record.Files, *f)
 	}
 	slices.SortFunc(c.Record.Files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })

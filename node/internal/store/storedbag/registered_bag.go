@@ -22,9 +22,6 @@ type RegisteredBag struct {
 	tree   *repository.Tree
 	Want   intake.BagDigests
 	Hidden keyring.Hidden // of the record
-
-	// Skipped has payload files that [RegisteredBag.Contents] treats like destroyed ones, so that a part of the record can be inspected.
-	Skipped map[string]bool
 }
 
 // Open opens the bag at a path of a snapshot, for a record with these hidden fields.
