@@ -36,7 +36,32 @@ type decision struct {
 
 // decisions returns the last decision on each item of a record, unless a stricter label or opinion, or a doubt about its pages, has ended it.
 func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
-	last, err := s.registeredDecisions(rec.GetSeq())
+	if rec.GetTransferredAtMillis() == 0 { // an earlier opening waits for the archive's custody
+		return s.decisionsAfter(ctx, rec, nil)
+	}
+	return s.decisionsWith(ctx, rec, knownDecisions{})
+}
+
+// decisionsWith is [Service.decisions] whoever has custody.
+func (s *Service) decisionsWith(ctx context.Context, rec *registrypb.Record, known knownDecisions) (map[int]*decision, error) {
+	if last, ok := known[rec.GetSeq()]; ok {
+		return last, nil
+	}
+	passed, err := s.passedOpenings(ctx, rec, known)
+	if err != nil {
+		return nil, err
+	}
+
+	last, err := s.decisionsAfter(ctx, rec, passed)
+	if err == nil {
+		known[rec.GetSeq()] = last
+	}
+	return last, err
+}
+
+// decisionsAfter is [Service.decisions], beginning with the openings that earlier versions have passed on.
+func (s *Service) decisionsAfter(ctx context.Context, rec *registrypb.Record, passed map[int]*decision) (map[int]*decision, error) {
+	last, err := s.registeredDecisions(rec.GetSeq(), passed)
 	if err == nil {
 		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropClosedByVolume(ctx, rec, last),
 			s.dropUnchecked(ctx, rec, last), s.dropScanEndedSince(rec, last), s.followVersions(rec, last))
@@ -44,10 +69,11 @@ func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[in
 	return last, err
 }
 
-// registeredDecisions is [Service.decisions] as far as the registry tells. An event that cannot be opened may be a withdrawal, so it ends
-// all decisions before it.
-func (s *Service) registeredDecisions(seq uint64) (map[int]*decision, error) {
+// registeredDecisions is [Service.decisionsAfter] as far as the registry tells. An event that cannot be opened may be a withdrawal, so it
+// ends all decisions before it.
+func (s *Service) registeredDecisions(seq uint64, passed map[int]*decision) (map[int]*decision, error) {
 	last := map[int]*decision{}
+	maps.Copy(last, passed)
 	err := s.events.Each(seq, func(e *registrypb.Event, d *decision, unopened error) {
 		if d.atMillis = e.GetAtMillis(); unopened != nil {
 			clear(last)
@@ -215,11 +241,11 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 		if err != nil {
 			return nil, notListed(text)
 		}
-		last, err := s.registeredDecisions(rec.GetSeq())
+		opened, err := s.wasOpened(registry.Version{Record: rec, Ordinal: id.Ordinal})
 		if err != nil {
 			return nil, err
 		}
-		if d := last[id.Ordinal]; d == nil || d.State != stateOpened {
+		if !opened {
 			return nil, notListed(text)
 		}
 		of := reviewed{record: rec.GetSeq()}

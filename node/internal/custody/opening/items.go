@@ -51,10 +51,14 @@ func heldAlone(rec *registrypb.Record, opinion string) held {
 func (s *Service) assignedWith(h held) (earlier []held, _ error) {
 	state := s.c.Ledger.State()
 	rec, err := state.RecordBySeq(h.GetSeq())
-	for err == nil && rec.GetContent().GetAmendment() != nil {
-		if rec, err = state.RecordBySeq(rec.GetContent().GetAmendment().GetSeq()); err == nil && registry.MayHaveItemsInForce(rec) &&
-			rec.GetTransferredAtMillis() == 0 && registry.CurrentUnit(rec) == h.transfer.GetAuthority() {
-			earlier = append(earlier, heldAlone(rec, ""))
+	if err != nil {
+		return nil, err
+	}
+
+	amended, err := state.Amended(rec)
+	for _, r := range amended {
+		if registry.MayHaveItemsInForce(r) && r.GetTransferredAtMillis() == 0 && registry.CurrentUnit(r) == h.transfer.GetAuthority() {
+			earlier = append(earlier, heldAlone(r, ""))
 		}
 	}
 	return earlier, err
