@@ -114,6 +114,7 @@ func TestAmendmentsOfSingleItemsLeaveEachCodeOnce(t *testing.T) {
 	// The three items now lie in three records.
 	f.amend()
 	f.wantItems("A 简章 10 a", "B 通告 100 b", untouchedC)
+	wantErrors(t, []refusal{{"an amendment of the first record", errorOf(f.Ledger.State().MayAmend(f.registrant(), f.first.GetNumber())), registry.ErrSuperseded}})
 	wantEqual(t, "the newest version of C", f.show(servicetest.ItemID(f.first, 3)).GetContinuedAs(), servicetest.ItemID(f.newest, 3))
 }
 
@@ -370,7 +371,7 @@ func (d *itemDesk) reviewOf(code string) *nodepb.OpeningItem {
 	return listed.GetItems()[0]
 }
 
-func TestKeptClosedPassesOnAndAnOpeningDoesNot(t *testing.T) {
+func TestKeptClosedAndAnOpeningPassOn(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	f := newUnitFolder(t)
@@ -382,8 +383,55 @@ func TestKeptClosedPassesOnAndAnOpeningDoesNot(t *testing.T) {
 	for range 2 {
 		f.amend()
 		wantEqual(t, "the review of A", f.reviewOf("A").GetState(), "closed")
-		wantEqual(t, "the review of B", f.reviewOf("B").GetState(), "due")
+		wantEqual(t, "the review of B", f.reviewOf("B").GetState(), "opened")
 	}
+	wantEqual(t, "the public catalogue", f.published(), `addRows([["通知"]]);`)
+	f.serveOpened(f.idOf("B"))
+
+	// Like any opening, it outlasts a correction, and can be withdrawn.
+	f.correct("B", "题名=通告")
+	wantEqual(t, "the review after a correction", f.reviewOf("B").GetState(), "opened")
+	wantEqual(t, "due for review", f.dueForReview(), "通告 名册")
+	must(t, errorOf(opening.Server{Service: f.Openings}.Withdraw(f.staff, &nodepb.WithdrawOpeningRequest{Ids: []string{f.idOf("B")}, Reason: "隐私"})))
+	wantEqual(t, "the review after a withdrawal", f.reviewOf("B").GetState(), "closed")
+}
+
+func TestAnOpeningEndsWithAChangedVersion(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for name, change := range map[string]func(*unitFolder){
+		"other files":            func(f *unitFolder) { f.row("A").page = "a2"; f.amend() },
+		"another title":          func(f *unitFolder) { f.row("A").title = "简章"; f.amend() },
+		"a stricter label":       func(f *unitFolder) { f.row("A").label = "内部"; f.amend() },
+		"an unreviewed text":     func(f *unitFolder) { f.correct("A", "题名=简章"); f.amend() },
+		"a label that is lifted": func(f *unitFolder) { f.amend(); f.correct("A", "密级=内部"); f.correct("A", "密级=公开") },
+		"the first files again":  func(f *unitFolder) { f.row("A").page = "a2"; f.amend(); f.row("A").page = "a"; f.amend() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newUnitFolder(t)
+			f.open(f.takeOn("A"))
+			f.open(f.idOf("B"))
+
+			change(f)
+			wantEqual(t, "the review of A", f.reviewOf("A").GetState(), "due")
+			wantEqual(t, "the review of B", f.reviewOf("B").GetState(), "opened")
+		})
+	}
+}
+
+func TestAnOpeningPassesToARepeatedImport(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 2, func(*holdings) {})
+	h.awaitLists()
+	d := newItemDesk(t, h.Centre)
+	req := &nodepb.DecideOpeningRequest{Items: []*nodepb.ReviewedItem{d.reviewOf(holdingCode(1)).GetItem()}, Decision: "opened", Reason: "审核"}
+	must(t, errorOf(opening.Server{Service: d.Openings}.Decide(d.staff, req)))
+
+	h.repeatImport()
+	wantEqual(t, "the opened item", d.show(d.idOf(holdingCode(1))).GetOpened(), true)
+	wantEqual(t, "its neighbour", d.show(d.idOf(holdingCode(2))).GetOpened(), false)
 }
 
 func TestAmendmentBesideAnOlderMemberIsLinkedLater(t *testing.T) {

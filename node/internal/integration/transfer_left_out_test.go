@@ -41,6 +41,7 @@ func TestLeftOutItemsReachTheArchive(t *testing.T) {
 	form, export := papers()
 	wantEqual(t, "the form", wordsIn(form, "招工", "退体", "调资", "退休", "未包含的 2 件"), "招工 调资 退休 未包含的 2 件")
 	wantEqual(t, "the export", wordsIn(export, "a.txt的正文", "旧稿", "c.txt的正文"), "a.txt的正文 c.txt的正文")
+	wantEqual(t, "the old catalogue in the export", wordsIn(export, "退体"), "")
 	n, err := c.Transfers.Count(t.Context(), func(int64) bool { return true })
 	wantEqual(t, "the transferred items", fmt.Sprint(n.Items, err), "3 <nil>")
 
@@ -58,6 +59,41 @@ func TestLeftOutItemsReachTheArchive(t *testing.T) {
 	wantEqual(t, "the signed form after a withdrawal", later, form)
 	wantEqual(t, "the export after it", wordsIn(export, "a.txt的正文", "c.txt的正文"), "a.txt的正文")
 	wantEqual(t, "the public catalogue", c.published(), `addRows([["招工表"]]);`)
+}
+
+func TestATransferInspectsOnlyItsItemsInAContainer(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for marked, want := range map[string]string{"b.txt": registry.TransferInspected, "a.txt": registry.TransferFailed} {
+		c := newItemDesk(t, servicetest.NewCentre(t))
+		files := amendedTable("J-1,招工,a.txt", "J-2,退体,b.txt")
+		files[marked] = "机密★10年\n旧稿"
+		old := c.Listed("table", servicetest.Zipped(t, files))
+		c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: old.GetNumber()}, amendedTable("J-2,退体,b.txt"))
+		c.ListItems(t)
+		c.AgreeOnCustody(t, registry.CustodyAtRegistration)
+
+		transfers, unit := transfer.Server{Service: c.Transfers}, c.Caller(t, "unit", identity.Registrant)
+		x, err := transfers.Open(c.staff, &nodepb.OpenTransferRequest{Unit: old.GetRegistrant(), Numbers: []string{old.GetNumber()}})
+		must(t, err)
+		must(t, errorOf(transfers.Opinion(unit, &nodepb.OpeningOpinionRequest{Id: x.GetId(), Disclosure: "依申请公开"})))
+		must(t, errorOf(transfers.Job().Run(t.Context())))
+		x, err = transfers.Show(c.staff, &nodepb.ShowTransferRequest{Id: x.GetId()})
+		must(t, err)
+		wantEqual(t, "the transfer with a mark in "+marked, x.GetState(), want)
+	}
+}
+
+func TestALeftOutItemIsConverted(t *testing.T) {
+	t.Parallel()
+	f := newUnitFolder(t)
+	a := f.idOf("A")
+	f.amend("B")
+
+	converted := f.convert(a)
+	conversions := f.show(a).GetConversions()
+	wantEqual(t, "the conversions of A", len(conversions), 1)
+	wantEqual(t, "the record that it is converted from", f.ShownItem(t, servicetest.ItemID(converted, 1)).GetConverts(), a)
 }
 
 func TestLeftOutItemsOfADissolvedUnitComeWithTheAmendment(t *testing.T) {

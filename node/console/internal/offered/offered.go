@@ -29,7 +29,7 @@ func ForRecord(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
 		paths = append(paths, "records/hold")
 	}
 	switch {
-	case own && !blocked && len(rec.GetRecord().GetLeftOut()) > 0:
+	case own && !blocked && registry.PartlyInForce(rec.GetRecord()):
 		paths = append(paths, "records/withdraw")
 	case !own || blocked || rec.GetRecord().GetEnded() != nil:
 	case !CancellationWaits(rec):
@@ -38,6 +38,19 @@ func ForRecord(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
 		paths = append(paths, "records/confirm-cancellation")
 	}
 	return paths
+}
+
+// ToAmend returns the number of the record that a unit amends to change the items of one, or "" if it has none in the holdings. Only the
+// last of a chain of amendments can be amended.
+func ToAmend(rec *nodepb.Record) string {
+	record, chain := rec.GetRecord(), rec.GetVersions()
+	switch {
+	case record.GetEnded() == nil && rec.GetState() != "destroyed", registry.Replaceable(record):
+		return record.GetNumber()
+	case len(chain) > 0 && registry.MayHaveItemsInForce(record):
+		return chain[len(chain)-1].GetNumber()
+	}
+	return ""
 }
 
 // ForItem returns the path of the job that holds an item, or lifts its hold; "" if neither applies.

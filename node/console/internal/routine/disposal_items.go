@@ -96,6 +96,6 @@ func (r *Request) appraisedItems(items []*nodepb.DisposedRecord) {
 		if it.GetSharedFiles() > 0 {
 			files.Note = r.Text("disposals.shared", it.GetSharedFiles())
 		}
-		s.row(title, text(it.GetCode()), files, r.verdict(it))
+		s.row(title, text(it.GetCode()), files, r.verdictWithReason(it))
 	}
 }

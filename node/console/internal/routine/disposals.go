@@ -213,11 +213,20 @@ func (r *Request) disposal() (*nodepb.Disposal, error) {
 	if len(d.GetRecords()) > 0 {
 		s = r.table("disposals.verdicts", "", "column.title", "column.result")
 		for _, rec := range d.GetRecords() {
-			s.row(r.record(rec.GetNumber(), rec.GetTitle()), r.verdict(rec))
+			s.row(r.record(rec.GetNumber(), rec.GetTitle()), r.verdictWithReason(rec))
 		}
 	}
 	r.appraisedItems(d.GetItems())
 	return d, nil
+}
+
+// verdictWithReason tells the approver why the list has something that the report does not name.
+func (r *Request) verdictWithReason(rec *nodepb.DisposedRecord) Cell {
+	cell := r.verdict(rec)
+	if of := rec.GetVersionOf(); of != "" {
+		cell.Note = strings.TrimSpace(cell.Note + " " + r.Text("disposal.version_of", of))
+	}
+	return cell
 }
 
 func (r *Request) verdict(rec *nodepb.DisposedRecord) Cell {

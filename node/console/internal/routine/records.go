@@ -9,7 +9,6 @@ import (
 	"dengbei/node/console/internal/offered"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/item"
 )
@@ -32,10 +31,11 @@ func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
 	if me.GetRole() != string(identity.Registrant) {
 		return Links(c, record.GetNumber(), append(offered.ForRecord(rec, me), offered.ForPurge(rec, me.GetCode())...)...)
 	}
-	if (record.GetEnded() != nil || rec.GetState() == "destroyed") && !registry.Replaceable(record) {
+	number := offered.ToAmend(rec)
+	if number == "" {
 		return nil
 	}
-	amend := Link{Text: c.Text("record.amend"), Href: "hand-in?" + url.Values{"amends": {record.GetNumber()}}.Encode()}
+	amend := Link{Text: c.Text("record.amend"), Href: "hand-in?" + url.Values{"amends": {number}}.Encode()}
 	if record.GetContent().GetReportYear() != 0 {
 		amend.Href = href("unit/report", record.GetNumber())
 	}

@@ -29,18 +29,13 @@ func (s *Service) candidates(ctx context.Context, a arrival) (all []*registrypb.
 }
 
 // amendedBefore returns an amended record, and those before it that still have the last version of an item.
-func (s *Service) amendedBefore(rec *registrypb.Record) (all []*registrypb.Record, err error) {
-	all = append(all, rec)
-	for rec.GetContent().GetAmendment() != nil {
-		if rec, err = s.c.Ledger.State().RecordBySeq(rec.GetContent().GetAmendment().GetSeq()); err != nil {
-			return nil, err
-		}
-		keptSome := len(rec.GetLeftOut()) > 0 || rec.GetWithdrawnAtMillis() != 0
-		if keptSome || len(registry.DestroyedItems(rec)) > 0 || rec.GetPurgedAtMillis() != 0 {
-			all = append(all, rec)
-		}
-	}
-	return all, nil
+func (s *Service) amendedBefore(rec *registrypb.Record) ([]*registrypb.Record, error) {
+	earlier, err := s.c.Ledger.State().Amended(rec)
+	earlier = slices.DeleteFunc(earlier, func(r *registrypb.Record) bool {
+		hasLostItems := r.GetWithdrawnAtMillis() != 0 || len(registry.DestroyedItems(r)) > 0 || hasEnded(r)
+		return !registry.PartlyInForce(r) && !hasLostItems
+	})
+	return append([]*registrypb.Record{rec}, earlier...), err
 }
 
 func hasEnded(rec *registrypb.Record) bool {

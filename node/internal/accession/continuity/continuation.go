@@ -118,10 +118,10 @@ func (s *Service) pairLines(ctx context.Context, a arrival, c *Continuation) err
 				e.work = nil
 			}
 			isOwn := a.amends != nil || !e.staysInForce() // only an amendment takes an item's place
-			if isOwn && len(lineage.Later(e.Version)) == 0 {
+			if isOwn && len(lineage.Later(e.Version)) == 0 && !lineage.Undone(e.Version) {
 				earlier = append(earlier, e)
 			}
-			if rec == a.amends && e.Current != nil && !e.Destroyed() {
+			if rec == a.amends && e.isAmended() {
 				c.Amended = append(c.Amended, e)
 			}
 		}
@@ -191,7 +191,7 @@ func (s *Service) readLinks(ctx context.Context, amended *registrypb.Record, c *
 	if err != nil {
 		return err
 	}
-	c.Amended = slices.DeleteFunc(slices.Clone(items), func(e *Earlier) bool { return e.Current == nil || e.Destroyed() })
+	c.Amended = slices.DeleteFunc(slices.Clone(items), func(e *Earlier) bool { return !e.isAmended() })
 
 	for i := range c.Lines {
 		for n, v := range lineage.Previous(registry.Version{Record: c.record, Ordinal: i + 1}) {

@@ -11,6 +11,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/item"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -32,6 +33,11 @@ func (e *Earlier) Destroyed() bool { return registry.ItemDestroyedAt(e.Record, e
 // staysInForce reports whether it is in the holdings, or would be without a block, unless a line replaces it.
 func (e *Earlier) staysInForce() bool {
 	return e.Current != nil && registry.ItemInForce(e.Current.Record, e.Ordinal)
+}
+
+// isAmended reports whether an amendment of its record either replaces it or leaves it in the holdings.
+func (e *Earlier) isAmended() bool {
+	return e.Current != nil && !e.Destroyed() && registry.StateOf(e.Record) != life.Cancelled
 }
 
 // isWorkedOn reports whether staff may have corrected or scanned it.

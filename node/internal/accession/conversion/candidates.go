@@ -48,7 +48,7 @@ func (c *candidate) convertible() []source {
 
 // convertible reports whether an item of a record may be converted now.
 func convertible(rec *registrypb.Record, id item.ID) bool {
-	return registry.Convertible(rec) && registry.ItemDestroyedAt(rec, id.Ordinal) == 0
+	return registry.Convertible(rec) && registry.ItemInForce(rec, id.Ordinal)
 }
 
 // recordsAtRisk returns, in order, the positions of this centre's records that may have files in formats at risk.
@@ -64,7 +64,7 @@ func (s *Service) recordsAtRisk(ctx context.Context) ([]uint64, error) {
 		return nil, err
 	}
 	for _, f := range formats {
-		filter := catalogue.Filter{Authorities: []string{s.c.Node.Centre}, FileFormat: f.ID, Ended: catalogue.InForce, Limit: page}
+		filter := catalogue.Filter{Authorities: []string{s.c.Node.Centre}, FileFormat: f.ID, Limit: page}
 		for more := s.policy.atRisk(f.ID); more; {
 			rows, _, err := s.c.Catalogue.List(ctx, filter)
 			if err != nil {

@@ -84,7 +84,7 @@ func (c *Codes) Holder(ctx context.Context, claim Claim, code string) (found Hol
 		if err != nil {
 			return found, err
 		}
-		if rec.GetEnded() != nil && len(rec.GetLeftOut()) == 0 || c.convertsOriginal(claim, rec) {
+		if rec.GetEnded() != nil && !registry.PartlyInForce(rec) || c.convertsOriginal(claim, rec) {
 			continue
 		}
 
@@ -201,13 +201,10 @@ func (c *Codes) isOriginal(claim Claim, rec *registrypb.Record) bool {
 
 // newest returns the number of a record's last amendment.
 func (c *Codes) newest(number string) string {
-	const maxAmendments = 1000
-	for range maxAmendments {
-		rec, _ := c.f.ledger.State().RecordByNumber(number) // an unknown one has none
-		if rec.GetEnded().GetSuccessor() == "" {
-			break
-		}
-		number = rec.GetEnded().GetSuccessor()
+	state := c.f.ledger.State()
+	rec, _ := state.RecordByNumber(number) // an unknown one has none
+	if later, _ := state.Amendments(rec); len(later) > 0 {
+		return later[len(later)-1].GetNumber()
 	}
 	return number
 }

@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"dengbei/node/identity"
@@ -60,33 +61,21 @@ func (s RecordsServer) Show(ctx context.Context, req *nodepb.ShowRecordRequest) 
 	return v, err
 }
 
-// maxVersions bounds how far a chain of amendments is followed in either direction.
+// maxVersions bounds how much of a chain of amendments is shown in either direction.
 const maxVersions = 100
 
 // versions returns the chain of amendments that a record stands in, oldest first, or nothing if it stands alone.
-func versions(state *registry.State, rec *registrypb.Record) ([]*nodepb.Version, error) {
-	var out []*nodepb.Version
-	add := func(r *registrypb.Record) {
+func versions(state *registry.State, rec *registrypb.Record) (out []*nodepb.Version, _ error) {
+	earlier, errEarlier := state.Amended(rec)
+	later, err := state.Amendments(rec)
+	if err = errors.Join(errEarlier, err); err != nil || len(earlier)+len(later) == 0 {
+		return nil, err
+	}
+
+	earlier, later = earlier[:min(len(earlier), maxVersions)], later[max(0, len(later)-maxVersions):]
+	slices.Reverse(earlier)
+	for _, r := range slices.Concat(earlier, []*registrypb.Record{rec}, later) {
 		out = append(out, &nodepb.Version{Number: r.GetNumber(), RegisteredAtMillis: r.GetRegisteredAtMillis(), State: recordinfo.PhaseName(registry.StateOf(r))})
-	}
-	var err error
-	for r := rec; len(out) < maxVersions && r.GetContent().GetAmendment() != nil; {
-		if r, err = state.RecordBySeq(r.GetContent().GetAmendment().GetSeq()); err != nil {
-			return nil, err
-		}
-		add(r)
-	}
-	slices.Reverse(out)
-	add(rec)
-	successor := func(r *registrypb.Record) string { return r.GetEnded().GetSuccessor() + r.GetReplacedBy() } // it has one at most
-	for r := rec; len(out) < 2*maxVersions && successor(r) != ""; {
-		if r, err = state.RecordByNumber(successor(r)); err != nil {
-			return nil, err
-		}
-		add(r)
-	}
-	if len(out) == 1 {
-		return nil, nil
 	}
 	return out, nil
 }
