@@ -352,8 +352,8 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 
 	v := p.confirmed.Item
 	a.Facts = append(a.Facts, p.t.ProvedRows(v, unit)...)
-	if key := k.inheritedNotice(ctx, p, v); key != "" {
-		a.Facts = append(a.Facts, certificate.Row{Name: p.t.Text("item.inherited"), Value: p.t.Text(key)})
+	if notice := k.inheritedNotice(ctx, p, v); notice != "" {
+		a.Facts = append(a.Facts, certificate.Row{Name: p.t.Text("item.inherited"), Value: notice})
 	}
 	if err := k.noteLaterCorrection(p, v, a); err != nil {
 		return err
@@ -365,7 +365,7 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 	return k.certify(p, v.Record, a)
 }
 
-// inheritedNotice returns the key of a text if an item has something else from its other versions than a proof shows. It does not tell the
+// inheritedNotice returns a text if an item has something else from its other versions than a proof shows. It does not tell the
 // new description. If a list cannot be read, the proof is confirmed all the same.
 func (k *Checker) inheritedNotice(ctx context.Context, p paper, v *certificate.VerifiedItem) string {
 	lineage := k.c.Ledger.State().Lineage()
@@ -376,9 +376,9 @@ func (k *Checker) inheritedNotice(ctx context.Context, p paper, v *certificate.V
 
 	switch found, err := k.c.Lists.FindCurrent(ctx, p.rec, p.id.Ordinal); {
 	case err != nil:
-		return "item.inherited_unread"
+		return p.t.Text("item.inherited_unread")
 	case !v.Inherited.Is(found[0].InheritedLine()):
-		return "item.inherited_other"
+		return p.t.Text("item.inherited_other")
 	}
 	return ""
 }
