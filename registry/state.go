@@ -66,13 +66,13 @@ type State struct {
 	wait  time.Duration
 	check func(*registrypb.PublishCheckpoint) error
 
-	damaged   func(*DamageError)
-	halted    func(error)
-	checkTime func(*registrypb.Timestamp) error
-	latest    atomic.Pointer[meta]
-	roster    atomic.Uint64 // see Roster
-	revisions revisions
-	held      heldRecords
+	damaged     func(*DamageError)
+	halted      func(error)
+	checkTime   func(*registrypb.Timestamp) error
+	latest      atomic.Pointer[meta]
+	roster      atomic.Uint64 // see Roster
+	revisions   revisions
+	exceptional exceptionalRecords
 
 	mu      sync.Mutex // guards changed, held for an instant
 	changed chan struct{}

@@ -76,7 +76,7 @@ func (t *tx) commit() {
 		t.s.roster.Add(1)
 	}
 	t.s.revisions.revise(t.writes)
-	t.s.held.follow(t.writes)
+	t.s.exceptional.follow(t.writes)
 	t.s.announce()
 }
 

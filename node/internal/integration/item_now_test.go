@@ -156,6 +156,17 @@ func TestRemindersLeaveOutWhatAHoldKeeps(t *testing.T) {
 	wantReminded("once one of them is free", 1)
 }
 
+func TestRemindersCountTheItemsOfASupersededRecord(t *testing.T) {
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.cancelRecord(f.amend())
+	wantUnappraised(t, f.ItemDisposal, "after the cancellation", 1)
+	f.amend("A")
+	wantUnappraised(t, f.ItemDisposal, "with items in two records", 2)
+	f.amend()
+	wantUnappraised(t, f.ItemDisposal, "with all in the newest", 1)
+}
+
 func TestRemindersKnowTheHoldOfAnEarlierVersion(t *testing.T) {
 	t.Parallel()
 	f := newUnitFolder(t)

@@ -17,7 +17,7 @@ import (
 )
 
 // Reminders count records by the terms that they were registered with, which costs nothing for each record. This file corrects them for
-// the few whose term is another by now, or that a hold keeps.
+// the few whose term is another by now, that a hold keeps, or that keep items although they are superseded.
 
 // termChanges is what has happened to those records, by position.
 type termChanges struct {
@@ -44,8 +44,8 @@ func (s *Service) termChanges(ctx context.Context, counts func(*registrypb.Dispo
 	}
 
 	note := func(seq uint64, doomed bool) { c.listed[seq] = c.listed[seq] || doomed }
-	held, errHeld := s.heldRecords()
-	for _, seq := range held {
+	exceptions, errExceptions := s.exceptions()
+	for _, seq := range exceptions {
 		note(seq, false)
 	}
 	for _, d := range appraisals {
@@ -56,26 +56,30 @@ func (s *Service) termChanges(ctx context.Context, counts func(*registrypb.Dispo
 			note(x.GetSeq(), false)
 		}
 	}
-	return c, errors.Join(errAppraisals, errUncounted, errHeld, err)
+	return c, errors.Join(errAppraisals, errUncounted, errExceptions, err)
 }
 
-// heldRecords returns the positions of this centre's records that a hold may keep, wholly or in part.
-func (s *Service) heldRecords() (seqs []uint64, _ error) {
+// exceptions returns the positions of this centre's records that a hold may keep, or that have ended and may have items in force.
+func (s *Service) exceptions() (seqs []uint64, _ error) {
 	state := s.ledger.State()
-	entered, err := state.RecordsWithHolds()
+	all, err := state.ExceptionalRecords()
 	if err != nil {
 		return nil, err
 	}
 
 	lineage := state.Lineage()
-	for _, seq := range entered {
+	for _, seq := range all {
 		rec, err := state.RecordBySeq(seq)
 		if err != nil {
 			return nil, err
 		}
-		if state.Keeps(s.cfg.Centre, rec) {
-			for _, r := range append(lineage.Related(rec), rec) {
-				seqs = append(seqs, r.GetSeq())
+		if !state.Keeps(s.cfg.Centre, rec) {
+			continue
+		}
+
+		if seqs = append(seqs, seq); len(rec.GetHolds()) > 0 {
+			for _, other := range lineage.Related(rec) {
+				seqs = append(seqs, other.GetSeq())
 			}
 		}
 	}
@@ -92,7 +96,9 @@ func (s *Service) holdsAllThatIsDue(ctx context.Context, rec *registrypb.Record,
 
 	items, err := s.itemsOf(ctx, rec)
 	isHeld := s.heldTest(rec)
-	isFree := func(x keptItem) bool { return x.hasContent() && x.end.before(horizon) && !isHeld(uint32(x.id.Ordinal)) }
+	isFree := func(x keptItem) bool {
+		return x.hasContent() && registry.ItemInForce(rec, x.id.Ordinal) && x.end.before(horizon) && !isHeld(uint32(x.id.Ordinal))
+	}
 	return err == nil && !slices.ContainsFunc(items, isFree)
 }
 
@@ -162,12 +168,14 @@ func (s *Service) withCurrentTerms(ctx context.Context, items []*nodepb.DueItem,
 		if err != nil {
 			return nil, err
 		}
-		if rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+		isCounted := rec.GetEnded() == nil
+		keepsItems := registry.PartlyInForce(rec) && rec.GetScanOf() == nil
+		if !(isCounted || keepsItems) || storage.NotDestroyed(rec) != nil {
 			continue
 		}
 
 		registered := s.registeredEnd(rec)
-		if n := count(rec.GetRegistrant(), registered); *n > 0 {
+		if n := count(rec.GetRegistrant(), registered); isCounted && *n > 0 {
 			*n--
 		}
 		if end := changes.endOf(rec, termEnd(registered)); end != 0 && end.before(horizon) && !s.holdsAllThatIsDue(ctx, rec, horizon) {
