@@ -39,8 +39,10 @@ func (r *Reader) Amendments(rec *registrypb.Record) (all []*registrypb.Record, e
 }
 
 // isCancelledAmendment is false without links. Only a log of their level has any, so the logs of release 0.6 replay as they did.
+// A remainder stands for its record, so cancelling it brings nothing back.
 func isCancelledAmendment(r *registrypb.Record) bool {
-	return amendsItems(r) && r.GetLinked() && r.GetEnded().GetKind() == uint32(tlog.LeafCancellation)
+	isCancelled := r.GetEnded().GetKind() == uint32(tlog.LeafCancellation)
+	return isCancelled && amendsItems(r) && r.GetLinked() && r.GetRemainderOf() == ""
 }
 
 // withdrawnAmong returns those of some items of a record that were not in the holdings when a later record came to replace them.
