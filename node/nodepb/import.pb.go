@@ -31,9 +31,10 @@ type TakeOverRequest struct {
 	Plan          string                 `protobuf:"bytes,3,opt,name=plan,proto3" json:"plan,omitempty"`    // digest
 	Items         uint64                 `protobuf:"varint,4,opt,name=items,proto3" json:"items,omitempty"` // that the plan lists as changed
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	ToConfirm     []string               `protobuf:"bytes,6,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"` // as in ImportStatus
-	Changes       *ImportChangeCounts    `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                    // likewise. A client of release 0.5 sends none, which implies only_new
-	OnlyNew       bool                   `protobuf:"varint,331,opt,name=only_new,json=onlyNew,proto3" json:"only_new,omitempty"`    // leave out the values and files that an item has had before
+	ToConfirm     []string               `protobuf:"bytes,6,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`          // as in ImportStatus
+	Changes       *ImportChangeCounts    `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                             // likewise. A client of release 0.5 sends none
+	OnlyNew       bool                   `protobuf:"varint,331,opt,name=only_new,json=onlyNew,proto3" json:"only_new,omitempty"`             // the default; it overrules with_earlier
+	WithEarlier   bool                   `protobuf:"varint,332,opt,name=with_earlier,json=withEarlier,proto3" json:"with_earlier,omitempty"` // also go back to values and files that an item has had before. It takes changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -124,6 +125,13 @@ func (x *TakeOverRequest) GetOnlyNew() bool {
 	return false
 }
 
+func (x *TakeOverRequest) GetWithEarlier() bool {
+	if x != nil {
+		return x.WithEarlier
+	}
+	return false
+}
+
 // ImportChangeCounts adds up the differences that a plan lists.
 type ImportChangeCounts struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -131,10 +139,12 @@ type ImportChangeCounts struct {
 	Emptied        uint64                 `protobuf:"varint,2,opt,name=emptied,proto3" json:"emptied,omitempty"`                                     // of those, the ones that would lose it
 	Corrected      uint64                 `protobuf:"varint,3,opt,name=corrected,proto3" json:"corrected,omitempty"`                                 // of those, the ones whose present value is from an earlier take-over
 	ShortenedTerms uint64                 `protobuf:"varint,4,opt,name=shortened_terms,json=shortenedTerms,proto3" json:"shortened_terms,omitempty"` // items that may be due for destruction earlier
-	NewFiles       uint64                 `protobuf:"varint,5,opt,name=new_files,json=newFiles,proto3" json:"new_files,omitempty"`                   // items whose files differ
+	NewFiles       uint64                 `protobuf:"varint,5,opt,name=new_files,json=newFiles,proto3" json:"new_files,omitempty"`                   // items that would get other files
 	ReplacedScans  uint64                 `protobuf:"varint,6,opt,name=replaced_scans,json=replacedScans,proto3" json:"replaced_scans,omitempty"`    // of those, the ones with a scan from an earlier take-over, and none by staff
 	Digest         string                 `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`                                        // hex, of which fields and which versions of the items these are
 	StaffWork      uint64                 `protobuf:"varint,8,opt,name=staff_work,json=staffWork,proto3" json:"staff_work,omitempty"`                // items that differ in a correction or a scan by staff, which stays
+	Earlier        uint64                 `protobuf:"varint,9,opt,name=earlier,proto3" json:"earlier,omitempty"`                                     // items that would go back to a value or file which they have had before
+	Left           uint64                 `protobuf:"varint,10,opt,name=left,proto3" json:"left,omitempty"`                                          // items that a take-over leaves as they are, as for a conflict. No other count of changes has them
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -225,19 +235,35 @@ func (x *ImportChangeCounts) GetStaffWork() uint64 {
 	return 0
 }
 
+func (x *ImportChangeCounts) GetEarlier() uint64 {
+	if x != nil {
+		return x.Earlier
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetLeft() uint64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
 // ImportChange is how a row and its files differed from a registered item when the plan was made.
 type ImportChange struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Item                string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`                                                                      // ID
 	Fields              []*ImportFieldChange   `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`                                                                  // that only the source has changed
 	ShortensTerm        bool                   `protobuf:"varint,3,opt,name=shortens_term,json=shortensTerm,proto3" json:"shortens_term,omitempty"`                                 // the item may be due for destruction earlier
-	Files               bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                                                   // they differ
+	Files               bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                                                   // they differ, and the item lacks the source's change
 	LastScan            string                 `protobuf:"bytes,5,opt,name=last_scan,json=lastScan,proto3" json:"last_scan,omitempty"`                                              // ID of the item's newest scan, which other files would replace unless scanned_by_staff
 	Corrections         uint32                 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                                                       // that the item had
 	TradeSecret         bool                   `protobuf:"varint,7,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`                                    // the item is one, or would become one
 	Kept                []*ImportFieldChange   `protobuf:"bytes,8,rep,name=kept,proto3" json:"kept,omitempty"`                                                                      // fields that staff have corrected, which stay
 	ScannedByStaff      bool                   `protobuf:"varint,9,opt,name=scanned_by_staff,json=scannedByStaff,proto3" json:"scanned_by_staff,omitempty"`                         // it has pages by staff, which stay
 	OnlyNewShortensTerm *bool                  `protobuf:"varint,10,opt,name=only_new_shortens_term,json=onlyNewShortensTerm,proto3,oneof" json:"only_new_shortens_term,omitempty"` // shortens_term without the values that the item has had before
+	EarlierFiles        bool                   `protobuf:"varint,11,opt,name=earlier_files,json=earlierFiles,proto3" json:"earlier_files,omitempty"`                                // with files: the item would go back to one that it has had before
+	Left                string                 `protobuf:"bytes,12,opt,name=left,proto3" json:"left,omitempty"`                                                                     // why a take-over leaves the whole item, as in ImportLeft; empty = it does not
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -340,6 +366,20 @@ func (x *ImportChange) GetOnlyNewShortensTerm() bool {
 		return *x.OnlyNewShortensTerm
 	}
 	return false
+}
+
+func (x *ImportChange) GetEarlierFiles() bool {
+	if x != nil {
+		return x.EarlierFiles
+	}
+	return false
+}
+
+func (x *ImportChange) GetLeft() string {
+	if x != nil {
+		return x.Left
+	}
+	return ""
 }
 
 type ImportFieldChange struct {
@@ -2176,6 +2216,7 @@ type ImportStatus struct {
 	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`                   // what lets rows in or opens them, as HEADING:VALUE=MEANS or VOLUME=LEAVES; the second officer confirms each
 	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"`                  // an earlier release has made its plan, which cannot be started or run
 	Changes         *ImportChangeCounts   `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                                       // absent without changed items, and in a plan of release 0.5
+	NewChanges      *ImportChangeCounts   `protobuf:"bytes,340,opt,name=new_changes,json=newChanges,proto3" json:"new_changes,omitempty"`               // changes without the values and files that an item has had before, as a take-over makes them by default
 	TakeOver        *ImportTakeOver       `protobuf:"bytes,65,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`                      // absent if there was none. While it runs, the state is planning
 	OriginalsMayGo  bool                  `protobuf:"varint,66,opt,name=originals_may_go,json=originalsMayGo,proto3" json:"originals_may_go,omitempty"` // it is done, and this holds for its records as for those of a Submission; Show only
 	AwaitsShares    bool                  `protobuf:"varint,67,opt,name=awaits_shares,json=awaitsShares,proto3" json:"awaits_shares,omitempty"`         // likewise
@@ -2391,6 +2432,13 @@ func (x *ImportStatus) GetNeedsPlan() bool {
 func (x *ImportStatus) GetChanges() *ImportChangeCounts {
 	if x != nil {
 		return x.Changes
+	}
+	return nil
+}
+
+func (x *ImportStatus) GetNewChanges() *ImportChangeCounts {
+	if x != nil {
+		return x.NewChanges
 	}
 	return nil
 }
@@ -3451,7 +3499,7 @@ var File_node_nodepb_import_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/import.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/viewer.proto\"\xf2\x01\n" +
+	"\x18node/nodepb/import.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/viewer.proto\"\x96\x02\n" +
 	"\x0fTakeOverRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -3461,7 +3509,8 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"to_confirm\x18\x06 \x03(\tR\ttoConfirm\x12>\n" +
 	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12\x1a\n" +
-	"\bonly_new\x18\xcb\x02 \x01(\bR\aonlyNew\"\x88\x02\n" +
+	"\bonly_new\x18\xcb\x02 \x01(\bR\aonlyNew\x12\"\n" +
+	"\fwith_earlier\x18\xcc\x02 \x01(\bR\vwithEarlier\"\xb6\x02\n" +
 	"\x12ImportChangeCounts\x12\x16\n" +
 	"\x06fields\x18\x01 \x01(\x04R\x06fields\x12\x18\n" +
 	"\aemptied\x18\x02 \x01(\x04R\aemptied\x12\x1c\n" +
@@ -3471,7 +3520,10 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x0ereplaced_scans\x18\x06 \x01(\x04R\rreplacedScans\x12\x16\n" +
 	"\x06digest\x18\a \x01(\tR\x06digest\x12\x1d\n" +
 	"\n" +
-	"staff_work\x18\b \x01(\x04R\tstaffWork\"\xb2\x03\n" +
+	"staff_work\x18\b \x01(\x04R\tstaffWork\x12\x18\n" +
+	"\aearlier\x18\t \x01(\x04R\aearlier\x12\x12\n" +
+	"\x04left\x18\n" +
+	" \x01(\x04R\x04left\"\xeb\x03\n" +
 	"\fImportChange\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12:\n" +
 	"\x06fields\x18\x02 \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x06fields\x12#\n" +
@@ -3483,7 +3535,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04kept\x18\b \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x04kept\x12(\n" +
 	"\x10scanned_by_staff\x18\t \x01(\bR\x0escannedByStaff\x128\n" +
 	"\x16only_new_shortens_term\x18\n" +
-	" \x01(\bH\x00R\x13onlyNewShortensTerm\x88\x01\x01B\x19\n" +
+	" \x01(\bH\x00R\x13onlyNewShortensTerm\x88\x01\x01\x12#\n" +
+	"\rearlier_files\x18\v \x01(\bR\fearlierFiles\x12\x12\n" +
+	"\x04left\x18\f \x01(\tR\x04leftB\x19\n" +
 	"\x17_only_new_shortens_term\"\x9f\x01\n" +
 	"\x11ImportFieldChange\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -3629,7 +3683,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xb4\t\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xfb\t\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -3661,7 +3715,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"to_confirm\x18) \x03(\tR\ttoConfirm\x12\x1d\n" +
 	"\n" +
 	"needs_plan\x182 \x01(\bR\tneedsPlan\x12>\n" +
-	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12<\n" +
+	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12E\n" +
+	"\vnew_changes\x18\xd4\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\n" +
+	"newChanges\x12<\n" +
 	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\x12(\n" +
 	"\x10originals_may_go\x18B \x01(\bR\x0eoriginalsMayGo\x12#\n" +
 	"\rawaits_shares\x18C \x01(\bR\fawaitsShares\"\xee\x01\n" +
@@ -3887,57 +3943,58 @@ var file_node_nodepb_import_proto_depIdxs = []int32{
 	30, // 26: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
 	11, // 27: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
 	1,  // 28: dengbei.node.v1.ImportStatus.changes:type_name -> dengbei.node.v1.ImportChangeCounts
-	4,  // 29: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
-	32, // 30: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	32, // 31: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	32, // 32: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	32, // 33: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	32, // 34: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	32, // 35: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	37, // 36: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	44, // 37: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	2,  // 38: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
-	42, // 39: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	42, // 40: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	6,  // 41: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	8,  // 42: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	19, // 43: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	24, // 44: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	20, // 45: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	35, // 46: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	26, // 47: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	27, // 48: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	38, // 49: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	39, // 50: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	20, // 51: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	20, // 52: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	20, // 53: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
-	40, // 54: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	20, // 55: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
-	23, // 56: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	0,  // 57: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
-	7,  // 58: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	16, // 59: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	29, // 60: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	25, // 61: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	29, // 62: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	36, // 63: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	29, // 64: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	29, // 65: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	45, // 66: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	29, // 67: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	43, // 68: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	21, // 69: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	13, // 70: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
-	41, // 71: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	22, // 72: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
-	29, // 73: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	29, // 74: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
-	58, // [58:75] is the sub-list for method output_type
-	41, // [41:58] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	1,  // 29: dengbei.node.v1.ImportStatus.new_changes:type_name -> dengbei.node.v1.ImportChangeCounts
+	4,  // 30: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
+	32, // 31: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	32, // 32: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	32, // 33: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	32, // 34: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	32, // 35: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	32, // 36: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	37, // 37: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	44, // 38: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	2,  // 39: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
+	42, // 40: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	42, // 41: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	6,  // 42: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	8,  // 43: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	19, // 44: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	24, // 45: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	20, // 46: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	35, // 47: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	26, // 48: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	27, // 49: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	38, // 50: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	39, // 51: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	20, // 52: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	20, // 53: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	20, // 54: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
+	40, // 55: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	20, // 56: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
+	23, // 57: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	0,  // 58: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
+	7,  // 59: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	16, // 60: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	29, // 61: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	25, // 62: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	29, // 63: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	36, // 64: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	29, // 65: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	29, // 66: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	45, // 67: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	29, // 68: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	43, // 69: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	21, // 70: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	13, // 71: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
+	41, // 72: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	22, // 73: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
+	29, // 74: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	29, // 75: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
+	59, // [59:76] is the sub-list for method output_type
+	42, // [42:59] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }

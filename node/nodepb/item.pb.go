@@ -69,7 +69,9 @@ type Item struct {
 	ContinuedAs          string                 `protobuf:"bytes,401,opt,name=continued_as,json=continuedAs,proto3" json:"continued_as,omitempty"`                           // Show only: ID of its newest version, if that is another
 	Held                 bool                   `protobuf:"varint,402,opt,name=held,proto3" json:"held,omitempty"`                                                           // Show only: a hold keeps it from being destroyed
 	LiftingBy            string                 `protobuf:"bytes,403,opt,name=lifting_by,json=liftingBy,proto3" json:"lifting_by,omitempty"`                                 // Show only: the officer who has taken the first step to lift that hold
-	FilesReplaced        bool                   `protobuf:"varint,404,opt,name=files_replaced,json=filesReplaced,proto3" json:"files_replaced,omitempty"`                    // Show only: a new scan has taken the place of files, or of those that they were converted from
+	PagesConflict        bool                   `protobuf:"varint,420,opt,name=pages_conflict,json=pagesConflict,proto3" json:"pages_conflict,omitempty"`                    // Show only: its source has changed a page that staff had changed, and theirs stays
+	PagesUndecided       bool                   `protobuf:"varint,421,opt,name=pages_undecided,json=pagesUndecided,proto3" json:"pages_undecided,omitempty"`                 // Show only: nobody can tell which of its source's pages staff had taken out, so no reader gets it
+	FilesReplaced        bool                   `protobuf:"varint,404,opt,name=files_replaced,json=filesReplaced,proto3" json:"files_replaced,omitempty"`                    // Show only: a new scan has taken the place of all files, or of those that they were converted from
 	PresentMetadata      []*ItemElement         `protobuf:"bytes,405,rep,name=present_metadata,json=presentMetadata,proto3" json:"present_metadata,omitempty"`               // Show only, if it differs from metadata: with an appraised term, and without what a new scan has made untrue
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -413,6 +415,20 @@ func (x *Item) GetLiftingBy() string {
 	return ""
 }
 
+func (x *Item) GetPagesConflict() bool {
+	if x != nil {
+		return x.PagesConflict
+	}
+	return false
+}
+
+func (x *Item) GetPagesUndecided() bool {
+	if x != nil {
+		return x.PagesUndecided
+	}
+	return false
+}
+
 func (x *Item) GetFilesReplaced() bool {
 	if x != nil {
 		return x.FilesReplaced
@@ -431,13 +447,15 @@ type ItemScan struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`              // as an item of its own record
 	Record             string                 `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`      // registration number
-	Replaces           bool                   `protobuf:"varint,3,opt,name=replaces,proto3" json:"replaces,omitempty"` // it takes the place of all earlier files, and else follows them
+	Replaces           bool                   `protobuf:"varint,3,opt,name=replaces,proto3" json:"replaces,omitempty"` // it takes the place of all earlier files. Without this or change, it follows them
 	Reason             string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	Files              []*ItemFile            `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
 	RegisteredAtMillis int64                  `protobuf:"varint,6,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"`
-	Opened             bool                   `protobuf:"varint,7,opt,name=opened,proto3" json:"opened,omitempty"`     // the opening review has opened both it and its item
-	Closed             string                 `protobuf:"bytes,8,opt,name=closed,proto3" json:"closed,omitempty"`      // as in Item
-	Replaced           bool                   `protobuf:"varint,9,opt,name=replaced,proto3" json:"replaced,omitempty"` // by a later scan
+	Opened             bool                   `protobuf:"varint,7,opt,name=opened,proto3" json:"opened,omitempty"`      // the opening review has opened both it and its item
+	Closed             string                 `protobuf:"bytes,8,opt,name=closed,proto3" json:"closed,omitempty"`       // as in Item
+	Replaced           bool                   `protobuf:"varint,9,opt,name=replaced,proto3" json:"replaced,omitempty"`  // by later scans, in all its files
+	Change             string                 `protobuf:"bytes,10,opt,name=change,proto3" json:"change,omitempty"`      // as in PageChange, or "source" if it follows an import's source beside staff's pages; else empty
+	Position           uint32                 `protobuf:"varint,11,opt,name=position,proto3" json:"position,omitempty"` // as in PageChange
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -535,6 +553,20 @@ func (x *ItemScan) GetReplaced() bool {
 	return false
 }
 
+func (x *ItemScan) GetChange() string {
+	if x != nil {
+		return x.Change
+	}
+	return ""
+}
+
+func (x *ItemScan) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
 type ItemConversion struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Record             string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"` // registration number; each of its files is an item
@@ -623,8 +655,10 @@ type ItemFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"` // as submitted; inside a ZIP or TAR file: its path, "/" and the member's
 	SizeBytes     uint64                 `protobuf:"varint,2,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	Sha256        string                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"` // hex
-	Sm3           string                 `protobuf:"bytes,4,opt,name=sm3,proto3" json:"sm3,omitempty"`       // hex
+	Sha256        string                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"`      // hex
+	Sm3           string                 `protobuf:"bytes,4,opt,name=sm3,proto3" json:"sm3,omitempty"`            // hex
+	Position      uint32                 `protobuf:"varint,5,opt,name=position,proto3" json:"position,omitempty"` // Show and Get only, if the item has files in several records: its place in reading order, from 1
+	Replaced      bool                   `protobuf:"varint,6,opt,name=replaced,proto3" json:"replaced,omitempty"` // Show only: the item no longer consists of it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -685,6 +719,20 @@ func (x *ItemFile) GetSm3() string {
 		return x.Sm3
 	}
 	return ""
+}
+
+func (x *ItemFile) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *ItemFile) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
 }
 
 type ItemElement struct {
@@ -949,6 +997,7 @@ type ItemProofReply struct {
 	UnitName          string                 `protobuf:"bytes,7,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`                // at the registration
 	Changes           []*LaterEvent          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`                                  // of this item, as in RecordStatus; also extended, with a year, or kept_for_ever after an appraisal
 	Caveats           []*Caveat              `protobuf:"bytes,68,rep,name=caveats,proto3" json:"caveats,omitempty"`                                 // of its record, without names
+	ScanOf            []string               `protobuf:"bytes,420,rep,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`                    // for a new scan: the ID of its item, and that item's present archival code and title
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1049,6 +1098,13 @@ func (x *ItemProofReply) GetChanges() []*LaterEvent {
 func (x *ItemProofReply) GetCaveats() []*Caveat {
 	if x != nil {
 		return x.Caveats
+	}
+	return nil
+}
+
+func (x *ItemProofReply) GetScanOf() []string {
+	if x != nil {
+		return x.ScanOf
 	}
 	return nil
 }
@@ -1455,7 +1511,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xa9\f\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xfb\f\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1507,8 +1563,10 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x04held\x18\x92\x03 \x01(\bR\x04held\x12\x1e\n" +
 	"\n" +
 	"lifting_by\x18\x93\x03 \x01(\tR\tliftingBy\x12&\n" +
+	"\x0epages_conflict\x18\xa4\x03 \x01(\bR\rpagesConflict\x12(\n" +
+	"\x0fpages_undecided\x18\xa5\x03 \x01(\bR\x0epagesUndecided\x12&\n" +
 	"\x0efiles_replaced\x18\x94\x03 \x01(\bR\rfilesReplaced\x12H\n" +
-	"\x10present_metadata\x18\x95\x03 \x03(\v2\x1c.dengbei.node.v1.ItemElementR\x0fpresentMetadata\"\x95\x02\n" +
+	"\x10present_metadata\x18\x95\x03 \x03(\v2\x1c.dengbei.node.v1.ItemElementR\x0fpresentMetadata\"\xc9\x02\n" +
 	"\bItemScan\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x1a\n" +
@@ -1518,7 +1576,10 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x14registered_at_millis\x18\x06 \x01(\x03R\x12registeredAtMillis\x12\x16\n" +
 	"\x06opened\x18\a \x01(\bR\x06opened\x12\x16\n" +
 	"\x06closed\x18\b \x01(\tR\x06closed\x12\x1a\n" +
-	"\breplaced\x18\t \x01(\bR\breplaced\"\xda\x01\n" +
+	"\breplaced\x18\t \x01(\bR\breplaced\x12\x16\n" +
+	"\x06change\x18\n" +
+	" \x01(\tR\x06change\x12\x1a\n" +
+	"\bposition\x18\v \x01(\rR\bposition\"\xda\x01\n" +
 	"\x0eItemConversion\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
@@ -1526,13 +1587,15 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x120\n" +
 	"\x14registered_at_millis\x18\x04 \x01(\x03R\x12registeredAtMillis\x12-\n" +
 	"\x12conversion_differs\x18\x05 \x01(\bR\x11conversionDiffers\x12\x1a\n" +
-	"\breplaced\x18\x06 \x01(\bR\breplaced\"g\n" +
+	"\breplaced\x18\x06 \x01(\bR\breplaced\"\x9f\x01\n" +
 	"\bItemFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x02 \x01(\x04R\tsizeBytes\x12\x16\n" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\x12\x10\n" +
-	"\x03sm3\x18\x04 \x01(\tR\x03sm3\"7\n" +
+	"\x03sm3\x18\x04 \x01(\tR\x03sm3\x12\x1a\n" +
+	"\bposition\x18\x05 \x01(\rR\bposition\x12\x1a\n" +
+	"\breplaced\x18\x06 \x01(\bR\breplaced\"7\n" +
 	"\vItemElement\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xad\x01\n" +
@@ -1549,7 +1612,7 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x0fShowItemRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0fwith_correction\x18< \x01(\bR\x0ewithCorrection\x12#\n" +
-	"\ras_registered\x18= \x01(\bR\fasRegistered\"\x8d\x03\n" +
+	"\ras_registered\x18= \x01(\bR\fasRegistered\"\xa7\x03\n" +
 	"\x0eItemProofReply\x12-\n" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x16\n" +
@@ -1560,7 +1623,8 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x0eauthority_name\x18\x06 \x01(\tR\rauthorityName\x12\x1b\n" +
 	"\tunit_name\x18\a \x01(\tR\bunitName\x125\n" +
 	"\achanges\x18\b \x03(\v2\x1b.dengbei.node.v1.LaterEventR\achanges\x121\n" +
-	"\acaveats\x18D \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\"*\n" +
+	"\acaveats\x18D \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\x12\x18\n" +
+	"\ascan_of\x18\xa4\x03 \x03(\tR\x06scanOf\"*\n" +
 	"\x10ItemOrderRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\"<\n" +
 	"\x0eItemOrderReply\x12\x14\n" +
