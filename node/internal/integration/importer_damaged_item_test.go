@@ -112,3 +112,17 @@ func TestAnOverwrittenScanIsDamaged(t *testing.T) {
 	})
 	h.want("done 2/0/1/0 inspection:3")
 }
+
+func TestAScanThatIsOverwrittenWithTextIsDamaged(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 4, func(h *holdings) {
+		h.addPage(2, "002.jpg", "您的文件已被加密")
+		h.addPage(3, "002.pdf", "<html><body>404 Not Found</body></html>")
+		h.addPage(4, "002.TIF", strings.Repeat("no such file\n", 100))
+	})
+	h.want("done 1/0/3/0 inspection:3 inspection:4 inspection:5")
+	for _, p := range h.problems("inspection") {
+		wantEqual(t, "the item can be taken in as damaged", p.GetDamaged(), true)
+	}
+}

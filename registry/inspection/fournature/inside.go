@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/emmansun/gmsm/smx509"
 
@@ -53,9 +54,10 @@ var remarks = map[structure.Code]struct {
 
 // lookOptions say how one file is looked into.
 type lookOptions struct {
-	roots     *smx509.CertPool
-	isPackage bool         // see [structure.File]
-	text      func(string) // is given its text in pieces; may be nil
+	roots      *smx509.CertPool
+	isPackage  bool         // see [structure.File]
+	namedScans bool         // see [Options]
+	text       func(string) // is given its text in pieces; may be nil
 }
 
 // unsearched is about a file in which nobody has looked for encryption and active content. Unlike a container that may hide other files, it holds
@@ -119,7 +121,11 @@ func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt
 	if isOverwrittenScan(name, c.size, r.found, seen.Remarks) {
 		seen.Remarks = []structure.Remark{{Code: structure.Damaged, Params: map[string]string{"problem": "its content is of no known format"}}}
 	}
-	isDamaged := slices.ContainsFunc(seen.Remarks, func(r structure.Remark) bool { return r.Code == structure.Damaged })
+	hasDamage := func(r structure.Remark) bool { return r.Code == structure.Damaged }
+	if opt.namedScans && isMisnamedScan(name, c, r.format) && !slices.ContainsFunc(seen.Remarks, hasDamage) {
+		seen.Remarks = append(seen.Remarks, structure.Remark{Code: structure.Damaged, Params: map[string]string{"problem": "its content is no picture, PDF or OFD"}})
+	}
+	isDamaged := slices.ContainsFunc(seen.Remarks, hasDamage)
 	for _, remark := range seen.Remarks {
 		p := problemOf(remark)
 		if isDamaged && (remark.Code == structure.Undecoded || remark.Code == structure.Unexamined) { // a person looks at the file anyway
@@ -147,6 +153,13 @@ func isOverwrittenScan(name string, sizeBytes int64, found []problem, remarks []
 	isUnknown := slices.ContainsFunc(found, func(p problem) bool { return p.code == "format_unknown" || p.code == "format_name_only" })
 	isUnread := len(remarks) == 1 && remarks[0].Code == structure.Unexamined
 	return isUnknown && isUnread && sizeBytes >= sectorBytes && structure.HasScanEnding(name)
+}
+
+// isMisnamedScan reports a file that is named as a scan and is something else, such as text. A scan with another scan's ending is none.
+func isMisnamedScan(name string, c *capture, format FileFormat) bool {
+	isPicture := strings.HasPrefix(format.MIME, "image/") && !strings.Contains(format.MIME, "xml")
+	isScan := isPicture || isZip(c.head) || structure.BeginsAsScan(c.head)
+	return structure.HasScanEnding(name) && c.size > 0 && !isScan && !litter.Is(name, c.size)
 }
 
 func problemOf(r structure.Remark) problem {

@@ -124,6 +124,8 @@ type Options struct {
 	Custody   *CustodyChange // nil unless this is a transfer to the archive
 	// NameUnread has X-2 name the files whose text was not read, for the officer who is asked to look at them.
 	NameUnread bool
+	// NamedScans says that a file with the name of a scan is meant to be one, so that any other content is damage.
+	NamedScans bool
 
 	noDigests bool // the described ones are taken for true, since no item compares them
 }
@@ -550,7 +552,7 @@ func (in *inspection) look(e *examined, r *reader, again io.ReaderAt, isPackage 
 	var inText []problem
 	var seen structure.Result
 	var star, word bool // a page may draw the parts of a mark in any order
-	*e.format, e.problems, seen = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, lookOptions{roots: in.opt.Roots, isPackage: isPackage, text: func(piece string) {
+	*e.format, e.problems, seen = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, lookOptions{roots: in.opt.Roots, isPackage: isPackage, namedScans: in.opt.NamedScans, text: func(piece string) {
 		star, word = star || hasLooseStar(piece), word || strings.Contains(piece, "密") && markWord(piece) != ""
 		for _, p := range in.inText(e, piece) {
 			if !slices.ContainsFunc(inText, func(before problem) bool { return before.item == p.item }) {

@@ -248,6 +248,9 @@ func HasScanEnding(name string) bool {
 	return slices.Contains([]string{".jpg", ".jpeg", ".jp2", ".tif", ".tiff", ".png", ".bmp", ".pdf", ".ofd"}, strings.ToLower(path.Ext(name)))
 }
 
+// BeginsAsScan reports the first bytes of a picture or a PDF.
+func BeginsAsScan(head []byte) bool { return isImage(head) || pdfStart(head) >= 0 }
+
 // hasBlankHead reports a scan or document that begins as an unreadable sector is copied. No such format does.
 func hasBlankHead(f File, head []byte) bool {
 	const sectorBytes = 512

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"bytes"
 	"context"
 	"path"
 	"slices"
@@ -50,8 +51,11 @@ func (f ItemFault) dropUselessQuestions() {
 // damagedFiles has the paths of those that were accepted as they are, and of all that they lie in.
 type damagedFiles map[string]bool
 
-// damagedIn reads them from the report on an imported record.
-func damagedIn(text []byte) (damagedFiles, error) {
+// damagedIn reads them from the report on an imported record, or on new scans. Two officers have had their say on each file of those.
+func damagedIn(text []byte, ofScans bool) (damagedFiles, error) {
+	if ofScans && !bytes.Contains(text, []byte("structure_damaged")) { // spares parsing the report
+		return nil, nil
+	}
 	report, err := fournature.ParseReport(text)
 	if err != nil {
 		return nil, err
@@ -60,7 +64,8 @@ func damagedIn(text []byte) (damagedFiles, error) {
 	files := damagedFiles{}
 	for n := range report.Items {
 		for _, f := range report.Items[n].Findings {
-			for name := f.Path; f.AcceptedDamage() && !files[name]; name = path.Dir(name) { // it may be a member of a container
+			accepted := f.AcceptedDamage() || ofScans && f.Damaged()
+			for name := f.Path; accepted && !files[name]; name = path.Dir(name) { // it may be a member of a container
 				files[name] = true
 			}
 		}

@@ -618,6 +618,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	p.Registered = d.files.Registered(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
 	options.CaseYears, options.NameUnread = d.cfg.CaseDeadlineYears, true
+	options.NamedScans = recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch)
 	if until, ok := ctx.Deadline(); ok {
 		options.Patience = time.Until(until) / 2 // so that what was not looked into is left to an officer, and not returned
 	}

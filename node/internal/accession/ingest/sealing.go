@@ -77,8 +77,8 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		return nil, errReport
 	}
 	var damaged damagedFiles
-	if recordinfo.IsImport(a.Sub.Batch) {
-		if damaged, err = damagedIn(report); err != nil {
+	if isScan := recordinfo.IsScan(a.Sub.Batch); isScan || recordinfo.IsImport(a.Sub.Batch) {
+		if damaged, err = damagedIn(report, isScan); err != nil {
 			return nil, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// sealedDamaged has the ordinals of the items that two officers have had imported with a damaged file, between spaces.
+// sealedDamaged has the ordinals of the items that two officers have had imported or scanned with a damaged file, between spaces.
 const sealedDamaged = "damaged"
 
 // SealDamaged adds such an item to the hidden fields of a new record.
@@ -18,7 +18,7 @@ func SealDamaged(hidden keyring.Hidden, ordinal int) {
 
 // DamagedItems returns the ordinals of those in a record. Its inspection report names the files.
 func DamagedItems(keys *keyring.Keys, rec *registrypb.Record) (ordinals []int, _ error) {
-	if rec.GetImport() == nil {
+	if rec.GetImport() == nil && rec.GetScanOf() == nil {
 		return nil, nil
 	}
 
