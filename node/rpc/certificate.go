@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"dengbei/node/nodepb"
@@ -53,7 +54,7 @@ func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) 
 func ItemPage(r *nodepb.ItemProofReply, area, lang string) certificate.Page {
 	return certificate.Page{
 		Lang: lang, Authority: cmp.Or(r.GetAuthorityName(), area), Unit: r.GetUnitName(), Check: checkOf(r.GetCheck()), ConversionDiffers: r.GetConversionDiffers(),
-		Changes: new(LaterOf(r.GetChanges())), Caveats: new(CaveatsOf(r.GetCaveats())),
+		Changes: new(LaterOf(r.GetChanges())), Caveats: new(CaveatsOf(r.GetCaveats())), ScanOf: strings.Join(r.GetScanOf(), " "),
 	}
 }
 

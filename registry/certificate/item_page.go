@@ -66,6 +66,9 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if v.Correction != nil {
 		data.Date = max(data.Date, v.Correction.ListedAt.Format(time.DateOnly))
 	}
+	if page.ScanOf != "" {
+		data.Facts = append(data.Facts, Row{Name: t.Text("item.scan_of"), Value: Printable(page.ScanOf)})
+	}
 	data.Rows = withValue([]Row{
 		{Name: t.Text("certificate.position"), Value: t.Text("item.position", "seq", strconv.FormatUint(v.Seq, 10),
 			"size", strconv.FormatUint(record.TreeSize, 10), "origin", record.Origin, "cosigners", strconv.Itoa(len(record.Cosigned)))},

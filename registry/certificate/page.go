@@ -39,6 +39,7 @@ type Page struct {
 	Changes      *paper.Later   // why the record is not as it was registered, printed in place of Ended; a pointer keeps Page comparable
 	AuthorityNow string         // the authority's present name, if it differs
 	Unit         string         // for an item's proof
+	ScanOf       string         // for the proof of a new scan: its item, as that is described now
 	Contents     *item.Contents // for a certificate
 	Caveats      *[]Caveat      // for a certificate or an item's proof
 	Check        Check
