@@ -58,7 +58,8 @@ func (c *console) printItem(v *visit) error {
 
 // printFiles serves the addresses of release 0.4, which name a registered file and a page in it.
 func (c *console) printFiles(v *visit, p printPage, req *nodepb.RecordPageRequest) (err error) {
-	if slices.ContainsFunc(p.Item.GetScans(), (*nodepb.ItemScan).GetReplaces) { // the registered pages may be another person's
+	hasReplaced := slices.ContainsFunc(p.Item.GetFiles(), (*nodepb.ItemFile).GetReplaced)
+	if hasReplaced || slices.ContainsFunc(p.Item.GetScans(), (*nodepb.ItemScan).GetReplaces) { // the registered pages may be another person's
 		p.Problem, p.failed = v.l.text("print.replaced"), invalid("%w", counter.ErrPages)
 		return c.showForm(v, "print", p, p.entered, nil)
 	}

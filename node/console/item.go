@@ -2,6 +2,7 @@ package console
 
 import (
 	"archive/zip"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -138,7 +139,7 @@ func (c *console) sendItems(v *visit, req *nodepb.GetItemsRequest) error {
 	return nil
 }
 
-// download sends items to a browser. In a ZIP file each item has a folder, and its proof beside that.
+// download sends items to a browser. In a ZIP file each item has a folder, with its new scans in it, and their proofs beside that.
 type download struct {
 	v      *visit
 	packed bool
@@ -158,7 +159,7 @@ func (d *download) Start(start *nodepb.ItemsStart) error {
 
 // beginZip names the ZIP file after its first item.
 func (d *download) beginZip(first *nodepb.Item) error {
-	name := strings.TrimSpace(fmt.Sprintf("%s %.40s", first.GetId(), first.GetTitle()))
+	name := strings.TrimSpace(fmt.Sprintf("%s %.40s", cmp.Or(first.GetScanOf(), first.GetId()), first.GetTitle()))
 	if d.files > uint64(len(first.GetFiles())) {
 		name = d.v.l.text("restore.and_others", name)
 	}
@@ -183,10 +184,16 @@ func (d *download) Item(start *nodepb.ItemStart) error {
 	if d.mark = ""; start.GetItem().GetConversionDiffers() {
 		d.mark = "[" + d.v.l.text("record.conversion_differs") + "]"
 	}
-	if d.folder = start.GetItem().GetId(); d.zip == nil || len(start.GetProof()) == 0 {
+	x := start.GetItem()
+	if d.folder = cmp.Or(x.GetScanOf(), x.GetId()); d.zip == nil || len(start.GetProof()) == 0 {
 		return nil
 	}
-	return d.put(d.folder+certificate.ItemProofExtension, start.GetProof())
+
+	name := d.folder
+	if x.GetScanOf() != "" {
+		name = d.v.l.text("item.scan_proof", d.folder, x.GetId())
+	}
+	return d.put(name+certificate.ItemProofExtension, start.GetProof())
 }
 
 func (d *download) put(name string, content []byte) error {
@@ -198,7 +205,11 @@ func (d *download) put(name string, content []byte) error {
 }
 
 // File implements [recipient.ItemWriter].
-func (d *download) File(name string, _ *nodepb.ItemFile, content io.Reader) (err error) {
+func (d *download) File(name string, f *nodepb.ItemFile, content io.Reader) (err error) {
+	if f.GetPosition() != 0 { // the names of several scans give no order, and may be the same
+		name = fmt.Sprintf("p%04d_%s", f.GetPosition(), path.Base(name))
+	}
+
 	w := io.Writer(d.v)
 	if d.zip == nil {
 		err = d.begin(d.mark+path.Base(name), "application/octet-stream")

@@ -35,13 +35,13 @@ func (s fakeStream) SendMsg(m any) error {
 func (fakeStream) RecvMsg(any) error { return nil }
 func (fakeStream) CloseSend() error  { return nil }
 
-// nodeWithPages has an item of two files, and a scan that has added a third.
+// nodeWithPages has an item of three files, and a scan that has replaced one of them.
 func nodeWithPages() *fakeNode {
 	n := newFakeNode(identity.Custodian)
 	n.replies["Items/Show"] = &nodepb.Item{
 		Id: formRecord + "-0001", Title: "关于调整工资的通知", Code: "J001-WS·1990-Y-0001",
-		Files: []*nodepb.ItemFile{{Path: "A/10.jpg", Sha256: "ten"}, {Path: "A/2.jpg", Sha256: "two"}},
-		Scans: []*nodepb.ItemScan{{Files: []*nodepb.ItemFile{{Path: "1.jpg", Sha256: "added"}}}},
+		Files: []*nodepb.ItemFile{{Path: "A/10.jpg", Sha256: "ten", Position: 2}, {Path: "A/2.jpg", Sha256: "two", Position: 1}, {Path: "A/3.jpg", Replaced: true}},
+		Scans: []*nodepb.ItemScan{{Files: []*nodepb.ItemFile{{Path: "1.jpg", Sha256: "added", Position: 3}}}},
 	}
 	return n
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,6 +89,10 @@ func TestATakeOverMergesPageByPage(t *testing.T) {
 		h.addPage(n, "002.txt", fmt.Sprint("重扫的续页", n))
 	}
 	h.plan(h.id)
+	if n := h.show().GetNewChanges(); n.GetLeft() != 2 || n.GetNewFiles() != 1 {
+		t.Errorf("the plan counts %v; want two items left, and one with new files", n)
+	}
+	h.wantCause(2, "have both changed the same page")
 	h.takeOver("0/1 conflict conflict")
 	h.wantNewestPages(1, "第三次扫描的正文1", "本人的材料")
 	h.wantNewestPages(2, "第三次扫描的正文2", "重扫的续页2", "漏页")
@@ -118,4 +123,51 @@ func TestARepeatedImportUndoesAMistakenTakeOver(t *testing.T) {
 	h.wantNewestPages(1, "正文1", "续页1")
 	h.wantNewestPages(2, "正文2", "续页2")
 	h.wantNewestPages(3, "清晰的正文3", "续页3")
+}
+
+func TestAnOlderSourceBringsNothingBackUnlessThatIsAskedFor(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedWithTwoPages(t)
+	h.write(1, "重扫的正文1")
+	h.addPage(2, "003.txt", "漏页")
+	h.plan(h.id)
+	h.takeOver("0/2")
+
+	// The older source has one new page in each item, so neither has files that it has had as a whole.
+	h.write(1, "正文1")
+	h.addPage(1, "002.txt", "另一续页1")
+	h.addPage(2, "002.txt", "另一续页2")
+	must(t, os.Remove(filepath.Join(filepath.Dir(h.file(2)), "003.txt")))
+	h.plan(h.id)
+	review := func(withEarlier bool) string {
+		req := h.takeOverRequest()
+		req.WithEarlier = withEarlier
+		shown, first := h.imports.DescribeTakeOver(h.ctx, req)
+		return fmt.Sprint(shown.GetChanges().GetNewFiles(), shown.GetChanges().GetEarlier(), strings.Count(fmt.Sprint(first), "had these files before") > 0)
+	}
+	wantEqual(t, "the review by default", review(false), "0 0 false")
+	wantEqual(t, "the review that asks for them", review(true), "2 2 true")
+
+	h.takeOver("0/0 earlier earlier")
+	h.wantPages(1, "重扫的正文1", "续页1")
+	h.wantPages(2, "正文2", "续页2", "漏页")
+	h.takeOverBack("0/2")
+	h.wantPages(1, "正文1", "另一续页1")
+	h.wantPages(2, "正文2", "另一续页2")
+}
+
+func TestAnOlderSourceUndoesNoRepeatedImport(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedWithTwoPages(t)
+	h.write(1, "重扫的正文1")
+	h.row(2, "更正的题名", "无")
+	h.repeatImport()
+
+	h.write(1, "正文1")
+	h.row(2, "题名2号", "无")
+	h.plan(h.id)
+	h.takeOver("0/0 earlier earlier")
+	h.takeOverBack("1/1")
 }

@@ -45,11 +45,11 @@ func (h *holdings) takeOver(want string) {
 	h.takeOverAs(h.takeOverRequest(), want)
 }
 
-// takeOverNew is takeOver by a client of release 0.5.
-func (h *holdings) takeOverNew(want string) {
+// takeOverBack is takeOver by officers who ask for the values and files that items have had before.
+func (h *holdings) takeOverBack(want string) {
 	h.t.Helper()
 	req := h.takeOverRequest()
-	req.Changes = nil
+	req.WithEarlier = true
 	h.takeOverAs(req, want)
 }
 
@@ -249,11 +249,11 @@ func TestATakeOverChangesOnlyWhatTheTableSays(t *testing.T) {
 	h.row(1, "题名1号", "无")
 	h.plan(h.id)
 	h.wantChanges("2 0 2 0 1 1")
-	h.takeOverNew("0/0 earlier")
+	h.takeOver("0/0 earlier")
 	correctByHand(t, h.Centre, item.ID{Record: h.recordOfFirst().GetNumber(), Ordinal: 1}, "题名", "方案之后的更正")
-	h.takeOver("0/0 unseen")
+	h.takeOverBack("0/0 unseen")
 	h.wantChanges("2 0 2 0 1 1")
-	h.takeOver("1/1")
+	h.takeOverBack("1/1")
 	h.wantTitle(1, "方案之后的更正")
 	h.put("目录.csv", "档号,题名,人名,保管期限\n"+holdingCode(1)+",方案之后的更正,欧阳某,永久\n")
 	h.plan(h.id)
@@ -303,9 +303,12 @@ func TestTheReviewOfATakeOverLeavesOutEarlierValues(t *testing.T) {
 		n, lines := shown.GetChanges(), fmt.Sprint(first)
 		return fmt.Sprint(n.GetFields(), n.GetCorrected(), n.GetShortenedTerms(), strings.Contains(lines, "30年"), strings.Contains(lines, "earlier"))
 	}
+	req.WithEarlier = true
 	wantEqual(t, "the review of all changes", review(), "3 3 1 true true")
 	req.OnlyNew = true
-	wantEqual(t, "the review of the new ones", review(), "1 1 0 false false")
+	wantEqual(t, "the review with only_new", review(), "1 1 0 false false")
+	req.WithEarlier, req.OnlyNew = false, false
+	wantEqual(t, "the review by default", review(), "1 1 0 false false")
 
 	h.takeOverAs(req, "1/0 earlier")
 	if it := h.current(1).Item; it.Title != "更正的题名" || it.Author != "水利局" || it.Retention != item.Permanent {

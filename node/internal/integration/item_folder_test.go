@@ -22,7 +22,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// folderRow is what a unit or a source says of one item of 1990. page is the text of its only file.
+// folderRow is what a unit or a source says of one item of 1990. page has the texts of its files, with | between them.
 type folderRow struct{ code, title, term, label, page string }
 
 // currentItem is an item of the holdings as staff see it.
@@ -188,11 +188,16 @@ func newUnitFolder(t *testing.T) *unitFolder { return newUnitFolderAt(t, registr
 
 // newUnitFolderAt founds the network with a build of some level. This build then runs it, but has not reported its own.
 func newUnitFolderAt(t *testing.T, level uint32) *unitFolder {
+	return newUnitFolderOf(t, level, "a", "b", "c")
+}
+
+// newUnitFolderOf takes the pages of each item.
+func newUnitFolderOf(t *testing.T, level uint32, a, b, c string) *unitFolder {
 	cfg := servicetest.FoundNetwork(t, servicetest.Waiting(0), func(c *config.Config) { c.Level = level })
 	cfg.Level = 0
 
 	f := &unitFolder{itemDesk: newItemDesk(t, servicetest.StartCentre(t, cfg))}
-	f.rows = []folderRow{{"A", "章程", "10年", "", "a"}, {"B", "通知", "10年", "", "b"}, {"C", "名册", "10年", "", "c"}}
+	f.rows = []folderRow{{"A", "章程", "10年", "", a}, {"B", "通知", "10年", "", b}, {"C", "名册", "10年", "", c}}
 	f.first = f.amend()
 	return f
 }
@@ -208,8 +213,15 @@ func (f *unitFolder) submit(codes ...string) digest.Digest {
 	for _, r := range f.rows {
 		if len(codes) == 0 || slices.Contains(codes, r.code) {
 			files["目录.csv"] += fmt.Sprintf("%s,%s,甲科,19900305,%s,%s\n", r.code, r.title, r.term, r.label)
-			files[r.code+".txt"] = r.page
-			f.noteText(r.page)
+			pages := strings.Split(r.page, "|")
+			for i, text := range pages {
+				name := fmt.Sprintf("%s/%d.txt", r.code, i+1)
+				if len(pages) == 1 {
+					name = r.code + ".txt"
+				}
+				files[name] = text
+				f.noteText(text)
+			}
 		}
 	}
 
@@ -248,7 +260,12 @@ func (f *unitFolder) amend(codes ...string) *registrypb.Record {
 // addScan registers a page by staff, and returns the ID of its scan.
 func (f *unitFolder) addScan(code, text string, replaces bool) string {
 	f.t.Helper()
-	id, err := f.Rescan.Submit(f.staff, f.scanBatch(code, text, replaces))
+	return f.registerScan(f.scanBatch(code, text, replaces))
+}
+
+func (f *unitFolder) registerScan(b rescan.Batch) string {
+	f.t.Helper()
+	id, err := f.Rescan.Submit(f.staff, b)
 	must(f.t, err)
 
 	f.Inspected(f.t, id, "PASS")

@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -12,11 +14,14 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/item"
 )
 
@@ -26,12 +31,16 @@ type itemSequenceRun struct {
 	random *rand.Rand
 	rows   []folderRow // as the unit or source has them now
 
-	addPage func(code, text string, replaces bool)
-	settle  func()
+	register func(rescan.Batch)
+	settle   func()
 
 	steps      []string
 	staffPages map[string][]string // by code, but for those that staff have replaced since
+	takenOut   map[string][]string // by code: pages that staff have replaced or removed, since they last cancelled a scan
+	cancelled  map[string]bool     // the pages of cancelled scans
+	touched    map[string]bool     // by code and [slotOf]: staff have replaced or removed the source's page there
 	destroyed  map[string]bool     // by code
+	left       map[string]bool     // by ID: the last take-over has left the item
 
 	mayShorten uint64 // how many shorter terms the review of the last take-over has named to its two officers
 }
@@ -59,7 +68,7 @@ func (r *itemSequenceRun) staffAct() {
 	x := pick(r.random, r.currentItems()...)
 	code := x.GetCode()
 
-	switch r.random.IntN(8) {
+	switch r.random.IntN(12) {
 	case 0:
 		r.correctOne(code, "题名="+r.fresh("改题"))
 	case 1:
@@ -69,7 +78,7 @@ func (r *itemSequenceRun) staffAct() {
 			r.correctOne(code, "保管期限=永久")
 		}
 	case 3, 4:
-		r.scanOne(code, r.fresh("staff"), r.random.IntN(2) == 0)
+		r.scanOne(x, r.fresh("staff"), r.random.IntN(3) == 0)
 	case 5:
 		if yearsOf(x) <= 30 {
 			r.note("extend", code)
@@ -79,8 +88,16 @@ func (r *itemSequenceRun) staffAct() {
 		r.switchHold(x)
 	case 7:
 		r.destroyOne(x)
+	case 8, 9, 10:
+		r.changeOnePage(x)
+	case 11:
+		r.cancelOneScan(x)
 	}
 	r.settle()
+
+	for _, now := range r.currentItems() {
+		r.wantStaffsPages(now)
+	}
 }
 
 func (r *itemSequenceRun) correctOne(code, change string) {
@@ -88,13 +105,125 @@ func (r *itemSequenceRun) correctOne(code, change string) {
 	r.correct(code, change)
 }
 
-func (r *itemSequenceRun) scanOne(code, text string, replaces bool) {
+func (r *itemSequenceRun) scanOne(x currentItem, text string, replaces bool) {
+	code := x.GetCode()
 	r.note("scan", code, text, "replaces:", replaces)
-	r.addPage(code, text, replaces)
+	r.register(r.scanBatch(code, text, replaces))
 	if replaces {
-		r.staffPages[code] = nil
+		r.takeOut(code, x.pages...)
+		r.takeOut(code, strings.Split(r.rowOf(code).page, "|")...)
 	}
 	r.staffPages[code] = append(r.staffPages[code], text)
+}
+
+func (r *itemSequenceRun) rowOf(code string) folderRow {
+	return r.rows[slices.IndexFunc(r.rows, func(row folderRow) bool { return row.code == code })]
+}
+
+// slotOf returns a page's place, as "#1", or "" for a page by staff. The unit or source scans pages again, and neither adds nor drops any.
+func slotOf(page string) string {
+	if at := strings.IndexByte(page, '#'); at >= 0 {
+		return page[at:]
+	}
+	return ""
+}
+
+// rescanned returns a row's pages with a new text in some places.
+func rescanned(page, text string, chosen func() bool) string {
+	pages := strings.Split(page, "|")
+	for i := range pages {
+		if chosen() {
+			pages[i] = fmt.Sprint(text, "#", i+1)
+		}
+	}
+	return strings.Join(pages, "|")
+}
+
+func (r *itemSequenceRun) takeOut(code string, pages ...string) {
+	r.takenOut[code] = append(r.takenOut[code], pages...)
+	r.staffPages[code] = slices.DeleteFunc(r.staffPages[code], func(page string) bool { return slices.Contains(pages, page) })
+	for _, page := range pages {
+		r.touched[code+slotOf(page)] = true
+	}
+}
+
+// changeOnePage must give the item exactly the pages that its officer means.
+func (r *itemSequenceRun) changeOnePage(x currentItem) {
+	code, text, at := x.GetCode(), r.fresh("staff"), r.random.IntN(len(x.pages))
+	mode := pick(r.random, itemlist.ScanReplacesPage, itemlist.ScanInsertsPage, itemlist.ScanRemovesPage)
+	want := slices.Insert(slices.Clone(x.pages), at, text)
+	if mode == itemlist.ScanRemovesPage {
+		want, text = slices.Delete(want, at, at+2), ""
+	} else if mode == itemlist.ScanReplacesPage {
+		want = slices.Delete(want, at+1, at+2)
+	}
+	if len(want) == 0 {
+		return
+	}
+
+	r.note(mode, code, at+1, text)
+	r.register(r.pageBatch(code, mode, at+1, text))
+	r.settle()
+	r.wantPages(code, strings.Join(want, " "))
+
+	if mode != itemlist.ScanInsertsPage {
+		r.takeOut(code, x.pages[at])
+	}
+	if text != "" {
+		r.staffPages[code] = append(r.staffPages[code], text)
+	}
+}
+
+// cancelOneScan takes one by staff back. Which pages return in its place has tests of its own.
+func (r *itemSequenceRun) cancelOneScan(x currentItem) {
+	scans := slices.DeleteFunc(x.GetScans(), func(scan *nodepb.ItemScan) bool {
+		rec, _ := r.placeOf(scan.GetId())
+		return scan.GetReason() != "模糊" || rec.GetEnded() != nil // of a take-over, or cancelled with its import
+	})
+	if len(scans) == 0 {
+		return
+	}
+
+	scan, code := pick(r.random, scans...), x.GetCode()
+	text := r.texts[scan.GetFiles()[0].GetSha256()]
+	r.note("cancel the scan", scan.GetId(), text)
+	must(r.t, r.cancelScan(scan.GetId()))
+
+	r.takeOut(code, text)
+	r.takenOut[code], r.cancelled[text] = nil, true
+}
+
+// wantStaffsPages is the rule for what staff have done to an item's pages.
+func (r *itemSequenceRun) wantStaffsPages(x currentItem) {
+	for _, page := range r.staffPages[x.GetCode()] {
+		if !slices.Contains(x.pages, page) {
+			r.t.Errorf("%q has lost staff's page %s", x, page)
+		}
+	}
+	for _, page := range x.pages {
+		if r.cancelled[page] || slices.Contains(r.takenOut[x.GetCode()], page) {
+			r.t.Errorf("%q has the page %s, which staff have taken out", x, page)
+		}
+	}
+}
+
+// wantSourcesPages is the rule for the other pages: they are the source's newest.
+func (r *itemSequenceRun) wantSourcesPages(x currentItem) {
+	if r.left[x.GetId()] {
+		return
+	}
+
+	given := strings.Split(r.rowOf(x.GetCode()).page, "|")
+	for _, page := range given {
+		if !r.touched[x.GetCode()+slotOf(page)] && !slices.Contains(x.pages, page) {
+			r.t.Errorf("%q lacks the source's page %s", x, page)
+		}
+	}
+	for _, page := range x.pages {
+		if slotOf(page) != "" && !slices.Contains(given, page) {
+			r.t.Errorf("%q has the source's outdated page %s", x, page)
+		}
+	}
 }
 
 // switchLabel closes a public item, or asks for the opposite. An import's trade secret stays one, since its whole record has that label.
@@ -138,15 +267,13 @@ func (r *itemSequenceRun) destroyOne(x currentItem) {
 // rewrite changes a row, and reports whether its item can then only be guessed.
 func (r *itemSequenceRun) rewrite(row *folderRow) (guessed bool) {
 	row.label, row.term = pick(r.random, "", "", "", "公开", "内部", "商业秘密"), pick(r.random, "10年", "10年", "10年", "10年", "30年", "永久")
-	retitled, rescanned := r.random.IntN(3) == 0, r.random.IntN(3) == 0
+	retitled, before := r.random.IntN(3) == 0, row.page
 	if retitled {
 		row.title = r.fresh("新题")
 	}
-	if rescanned {
-		row.page = r.fresh("page")
-	}
+	row.page = rescanned(row.page, r.fresh("page"), func() bool { return r.random.IntN(5) == 0 })
 	r.note("  row", *row)
-	return retitled && rescanned
+	return retitled && row.page != before
 }
 
 // wantNothingLost is the rule for an act of a unit or a source.
@@ -165,14 +292,14 @@ func (r *itemSequenceRun) wantNothingLost(before []currentItem) {
 			r.mayShorten--
 		}
 
-		isDropped := func(page string) bool { return !slices.Contains(now.pages, page) }
+		r.wantStaffsPages(now)
+		r.wantSourcesPages(now)
 		for loss, happened := range map[string]bool{
-			"a shorter term":       shortened,
-			"no hold":              was.GetHeld() && !now.GetHeld(),
-			"no restriction":       was.GetRestricted() && !now.GetRestricted(),
-			"no trade secret":      was.GetTradeSecret() && !now.GetTradeSecret(),
-			"lost a page by staff": slices.ContainsFunc(r.staffPages[now.GetCode()], isDropped),
-			"lost staff's title":   strings.HasPrefix(was.GetTitle(), "改题") && now.GetTitle() != was.GetTitle(),
+			"a shorter term":     shortened,
+			"no hold":            was.GetHeld() && !now.GetHeld(),
+			"no restriction":     was.GetRestricted() && !now.GetRestricted(),
+			"no trade secret":    was.GetTradeSecret() && !now.GetTradeSecret(),
+			"lost staff's title": strings.HasPrefix(was.GetTitle(), "改题") && now.GetTitle() != was.GetTitle(),
 		} {
 			if happened {
 				r.t.Errorf("%q has become %q, which has %s", was, now, loss)
@@ -216,8 +343,11 @@ func (r *itemSequenceRun) writeSource(h *holdings) {
 	table := "档号,题名,责任者,日期,保管期限,密级\n"
 	for i, row := range r.rows {
 		table += fmt.Sprintf("%s,%s,示例县人民政府,19900305,%s,%s\n", row.code, row.title, row.term, row.label)
-		h.write(i+1, row.page)
-		r.noteText(row.page)
+		h.write(i+1, "")
+		for n, text := range strings.Split(row.page, "|") {
+			h.addPage(i+1, fmt.Sprintf("%03d.txt", n+1), text)
+			r.noteText(text)
+		}
 	}
 	h.put("目录.csv", table)
 }
@@ -231,18 +361,38 @@ func (r *itemSequenceRun) importChanged(h *holdings) {
 	}
 	r.writeSource(h)
 
-	r.mayShorten = 0
+	r.mayShorten, r.left = 0, map[string]bool{}
 	if repeats {
 		h.cancel(false)
 		h.start()
 		h.run()
 	} else if h.plan(h.id); len(h.problems("changed")) > 0 {
-		r.mayShorten = uint64(h.show().GetChanges().GetShortenedTerms())
-		must(r.t, errorOf(h.imports.TakeOver(call.WithApprover(h.ctx, "registrar"), h.takeOverRequest())))
-		fixture.Until(r.t, "the take-over ends", func() bool { return h.imports.RunAll(h.ctx) == nil })
+		r.takeOverAll(h)
 	}
 	r.settle()
 }
+
+// takeOverAll sometimes asks for earlier values too. It must scan and leave just as many items as its review has said.
+func (r *itemSequenceRun) takeOverAll(h *holdings) {
+	req := h.takeOverRequest()
+	req.WithEarlier = r.random.IntN(2) == 0
+	r.note("  with earlier:", req.GetWithEarlier())
+	shown, _ := h.imports.DescribeTakeOver(h.ctx, req)
+	r.mayShorten = shown.GetChanges().GetShortenedTerms()
+
+	must(r.t, errorOf(h.imports.TakeOver(call.WithApprover(h.ctx, "registrar"), req)))
+	fixture.Until(r.t, "the take-over ends", func() bool { return h.imports.RunAll(h.ctx) == nil })
+
+	done := h.show().GetTakeOver()
+	for _, x := range done.GetFirstLeft() {
+		r.left[x.GetItem()] = true
+	}
+	if done.GetScanned() != shown.GetChanges().GetNewFiles() || done.GetLeft() < shown.GetChanges().GetLeft() {
+		r.t.Errorf("the take-over is %v; its review said %v", done, shown.GetChanges())
+	}
+}
+
+var itemSequenceCount = flag.Int("item-sequences", 0, "how many sequences each test of amendments and imports runs; 0 = a sample")
 
 // runItemSequences runs a sample in the gate, and many sequences with DENGBEI_LONG=1. Each has its own seed, counted from -item-seed,
 // so that the first sequence of a run with that seed repeats it. start returns the act of the unit or source.
@@ -250,12 +400,14 @@ func runItemSequences(t *testing.T, sample, rounds int, start func(*testing.T, *
 	if os.Getenv(chunktest.EnvLong) == "1" {
 		sample *= 25
 	}
+	sample = cmp.Or(*itemSequenceCount, sample)
 
 	for n := range uint64(sample) {
 		seed := *itemSeed + n
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			r := &itemSequenceRun{random: rand.New(rand.NewPCG(seed, 1)), staffPages: map[string][]string{}, destroyed: map[string]bool{}}
+			r.takenOut, r.cancelled, r.touched = map[string][]string{}, map[string]bool{}, map[string]bool{}
 			defer func() {
 				if t.Failed() {
 					t.Logf("repeat it with -item-seed=%d; the steps were:\n%s", seed, strings.Join(r.steps, "\n"))
@@ -279,9 +431,9 @@ func TestNoAmendmentUndoesADecision(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	runItemSequences(t, 4, 6, func(t *testing.T, r *itemSequenceRun) func() {
-		f := newUnitFolder(t)
+		f := newUnitFolderOf(t, registry.BuildLevel, "a#1|a#2|a#3", "b#1|b#2|b#3", "c#1|c#2|c#3")
 		r.itemDesk, r.rows, r.settle = f.itemDesk, f.rows, f.settle
-		r.addPage = func(code, text string, replaces bool) { f.addScan(code, text, replaces) }
+		r.register = func(b rescan.Batch) { f.registerScan(b) }
 		return func() { r.amendSome(f) }
 	})
 }
@@ -292,12 +444,11 @@ func TestNoImportUndoesADecision(t *testing.T) {
 	runItemSequences(t, 2, 4, func(t *testing.T, r *itemSequenceRun) func() {
 		h := newHoldings(t, 0, servicetest.Waiting(0))
 		r.itemDesk, r.settle = newItemDesk(t, h.Centre), h.awaitLists
-		r.addPage = func(code, text string, replaces bool) {
-			must(t, errorOf(h.Rescan.Register(h.ctx, r.scanBatch(code, text, replaces), h.Officer("deputy"))))
-		}
+		r.register = func(b rescan.Batch) { must(t, errorOf(h.Rescan.Register(h.ctx, b, h.Officer("deputy")))) }
 
 		for n := 1; n <= 3; n++ {
-			r.rows = append(r.rows, folderRow{holdingCode(n), fmt.Sprint("题名", n, "号"), "10年", "", fmt.Sprint("正文", n)})
+			pages := fmt.Sprintf("正文%d#1|正文%[1]d#2|正文%[1]d#3", n)
+			r.rows = append(r.rows, folderRow{holdingCode(n), fmt.Sprint("题名", n, "号"), "10年", "", pages})
 		}
 		r.writeSource(h)
 		h.register()

@@ -5,6 +5,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/rpc"
 )
@@ -60,9 +61,7 @@ func TestAChangeOfOnePageIsOvertakenByAnAmendment(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	f := newUnitFolder(t)
-	b := f.scanBatch("A", "added", false)
-	b.Scans[0].Pages = []string{digest.Of([]byte("a")).Hex(), digest.Of([]byte("added")).Hex()}
-	id, err := f.Rescan.Submit(f.staff, b)
+	id, err := f.Rescan.Submit(f.staff, f.pageBatch("A", itemlist.ScanInsertsPage, 2, "added"))
 	must(t, err)
 	sub, _, err := f.Quarantine.Submission(id)
 	must(t, err, recordinfo.NotOvertaken(f.Ledger.State(), sub))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -100,6 +101,22 @@ func (c *scanning) pageWarnings(id digest.Digest, err error) string {
 	return strings.Join(found, ", ")
 }
 
+// downloaded returns the positions and names of the files that a request gives.
+func (c *scanning) downloaded(use string) string {
+	c.t.Helper()
+	stream := &itemStream{ctx: c.staff}
+	must(c.t, c.Items().Get(&nodepb.GetItemsRequest{Use: use}, stream))
+
+	var files []string
+	for _, reply := range stream.replies {
+		for _, f := range reply.GetItem().GetItem().GetFiles() {
+			files = append(files, fmt.Sprint(f.GetPosition(), ":", path.Base(f.GetPath())))
+		}
+	}
+	slices.Sort(files)
+	return strings.Join(files, " ")
+}
+
 // newPagedItems has an item of three pages, one of a single page, a trade secret, and two that share a file.
 func newPagedItems(t *testing.T) *scanning {
 	return scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)), map[string]string{
@@ -115,28 +132,29 @@ func TestStaffChangeOnePage(t *testing.T) {
 	c := newPagedItems(t)
 	wantDownload := func(want string) {
 		t.Helper()
-		c.wantGiven(c.approvedRequest(c.id(1)), want)
+		wantEqual(t, "the download", c.downloaded(c.approvedRequest(c.id(1))), want)
 	}
 
 	id, err := c.changePage(1, "replace", 2, "正.txt", "转正")
 	wantEqual(t, "the warnings for a replaced page", c.pageWarnings(id, err), "")
 	wantErrors(t, []refusal{{"its submitter's acceptance", c.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil), rpc.ErrState}})
 	c.acceptScan(id, err)
-	wantDownload("p0001_1.txt=一 p0002_正.txt=转正 p0003_10.txt=十")
+	wantDownload("1:1.txt 2:正.txt 3:10.txt")
 
-	// A page that was added after the others becomes one of them.
 	c.acceptScan(c.sendScan(c.staff, &nodepb.NewScan{Item: c.id(1)}, "附.txt", "附件"))
 	c.acceptScan(c.changePage(1, "insert", 1, "封面.txt", "封面"))
-	wantDownload("p0001_封面.txt=封面 p0002_1.txt=一 p0003_正.txt=转正 p0004_10.txt=十 p0005_附.txt=附件")
+	wantDownload("1:封面.txt 2:1.txt 3:正.txt 4:10.txt 5:附.txt")
 
 	id, err = c.changePage(1, "remove", 3)
 	wantEqual(t, "the warnings for a removed page", c.pageWarnings(id, err), "fewer_pages 4/5")
 	c.acceptScan(id, err)
-	wantDownload("p0001_封面.txt=封面 p0002_1.txt=一 p0003_10.txt=十 p0004_附.txt=附件")
+	wantDownload("1:封面.txt 2:1.txt 3:10.txt 4:附.txt")
 
-	page, err := c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: c.id(1), Page: 3})
-	if err != nil || page.GetPages() != 4 || page.GetPath() != "p0003_10.txt" {
-		t.Errorf("the viewer's third page is %q of %d, %v; want 10.txt of four", page.GetPath(), page.GetPages(), err)
+	for i, want := range []string{"封面.txt", "A/1.txt", "A/10.txt", "附.txt"} {
+		page, err := c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: c.id(1), Page: uint32(i + 1)})
+		if err != nil || page.GetPages() != 4 || page.GetPath() != want {
+			t.Errorf("the viewer's page %d is %q of %d, %v; want %s of four", i+1, page.GetPath(), page.GetPages(), err, want)
+		}
 	}
 }
 
@@ -183,7 +201,7 @@ func TestAPageChangeIsForTheFilesThatItsItemHad(t *testing.T) {
 	wantEqual(t, "a change that would bring a cancelled scan back", c.acceptScan(waiting, err), intake.Returned)
 
 	wantEqual(t, "the repeated change", c.acceptScan(c.changePage(1, "replace", 2, "正.txt", "转正")), intake.Registered)
-	c.wantGiven(c.approvedRequest(c.id(1)), "p0001_1.txt=一 p0002_正.txt=转正 p0003_10.txt=十")
+	wantEqual(t, "the download", c.downloaded(c.approvedRequest(c.id(1))), "1:1.txt 2:正.txt 3:10.txt")
 }
 
 func TestAScanWithFewerPagesWarnsTheRegistrar(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 type changeCountsView struct {
@@ -16,13 +17,18 @@ type changeCountsView struct {
 	NewFiles       uint64 `json:"new_files"`
 	ReplacedScans  uint64 `json:"replaced_scans"`
 	StaffWork      uint64 `json:"staff_work"`
+	Earlier        uint64 `json:"earlier"`
+	Left           uint64 `json:"left"`
 }
 
 func changeCountsOf(x *nodepb.ImportChangeCounts) *changeCountsView {
 	if x == nil {
 		return nil
 	}
-	return &changeCountsView{x.GetFields(), x.GetEmptied(), x.GetCorrected(), x.GetShortenedTerms(), x.GetNewFiles(), x.GetReplacedScans(), x.GetStaffWork()}
+	return &changeCountsView{
+		x.GetFields(), x.GetEmptied(), x.GetCorrected(), x.GetShortenedTerms(), x.GetNewFiles(), x.GetReplacedScans(), x.GetStaffWork(),
+		x.GetEarlier(), x.GetLeft(),
+	}
 }
 
 func (v *changeCountsView) text(w io.Writer) {
@@ -30,6 +36,12 @@ func (v *changeCountsView) text(w io.Writer) {
 		v.Fields, v.Emptied, v.Corrected, v.ShortenedTerms)
 	if v.NewFiles > 0 {
 		fmt.Fprintf(w, "items with other files: %d; in %d these would replace a scan that was added later\n", v.NewFiles, v.ReplacedScans)
+	}
+	if v.Earlier > 0 {
+		fmt.Fprintf(w, "of these, items that go back to a value or file that they have had, which takes --with-earlier: %d\n", v.Earlier)
+	}
+	if v.Left > 0 {
+		fmt.Fprintf(w, "items that a take-over leaves as they are: %d\n", v.Left)
 	}
 	if v.StaffWork > 0 {
 		fmt.Fprintf(w, "items that keep a correction or scan by staff: %d\n", v.StaffWork)
@@ -44,6 +56,8 @@ type changeView struct {
 	ReplacedScan string            `json:"replaced_scan,omitempty"`
 	Kept         []fieldChangeView `json:"kept,omitempty"`
 	KeptScan     string            `json:"kept_scan,omitempty"`
+	EarlierFiles bool              `json:"earlier_files,omitempty"`
+	Left         string            `json:"left,omitempty"`
 }
 
 type fieldChangeView struct {
@@ -61,6 +75,7 @@ func changeOf(x *nodepb.ImportChange) *changeView {
 	}
 
 	v := &changeView{Item: x.GetItem(), Fields: []fieldChangeView{}, ShortensTerm: x.GetShortensTerm(), Files: x.GetFiles()}
+	v.EarlierFiles, v.Left = x.GetEarlierFiles(), x.GetLeft()
 	for _, f := range x.GetFields() {
 		v.Fields = append(v.Fields, fieldChangeOf(f))
 	}
@@ -84,7 +99,7 @@ func (v *changeView) text(w io.Writer) {
 	for _, f := range v.Fields {
 		note := ""
 		if f.Earlier {
-			note = " (undoes a correction)"
+			note = " (undoes a correction; only with --with-earlier)"
 		} else if f.Corrected {
 			note = " (replaces a correction)"
 		}
@@ -98,8 +113,15 @@ func (v *changeView) text(w io.Writer) {
 		fmt.Fprintf(w, "    %s: “%s”, in the source “%s” (%s)\n", term.Safe(f.Name), term.Safe(f.From), term.Safe(f.To), note)
 	}
 
+	if v.Left != "" {
+		fmt.Fprintf(w, "    a take-over leaves it: %s\n", message.Code("left."+v.Left).Label("en"))
+		return
+	}
+	if v.EarlierFiles {
+		fmt.Fprintln(w, "    it has had these files before, and goes back to them only with --with-earlier")
+	}
 	if v.KeptScan != "" {
-		fmt.Fprintf(w, "    staff's scan %s stays; if the source's files have changed too, the item is left to an officer\n", v.KeptScan)
+		fmt.Fprintln(w, "    staff's pages stay, and the source's changes to other pages are taken")
 	}
 	if v.ShortensTerm {
 		fmt.Fprintln(w, "    it may be due for destruction earlier")

@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,16 +16,18 @@ import (
 
 func takeOverCommand(a *cli.App) *cobra.Command {
 	var reason string
-	var onlyNew bool
+	var onlyNew, withEarlier bool
 	cmd := onImport(a, &cobra.Command{
 		Use: "take-over ID", Short: "take over the items that have changed in the source; needs a second officer",
 		Long: `Register what the plan lists as changed, once a second officer has approved: rows as corrections (更正著录), and files as new scans.
 A column that the catalogue lacks changes nothing, and an empty cell empties its field. "dengbei import problems ID --kind changed" has all
-old and new values. Staff's corrections and scans stay; an item in which the source has changed the same field, or the files, is left and named.
+old and new values. Staff's corrections and scans stay; an item in which the source has changed the same field or page is left and named.
+No item goes back to a value or file that it has had before, unless you give --with-earlier, as to undo a mistaken take-over.
 The items keep their IDs and their old files. This runs in the background, and a new plan follows; "dengbei import show ID" has the result.`,
 	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) (err error) {
 		req := &nodepb.TakeOverRequest{Id: s.GetId(), Name: s.GetSettings().GetName(), Plan: s.GetPlan(), Reason: reason, ToConfirm: s.GetToConfirm()}
-		req.Changes, req.OnlyNew = s.GetChanges(), onlyNew
+		req.Changes, req.WithEarlier = s.GetChanges(), withEarlier
+		req.OnlyNew = onlyNew || !withEarlier && s.GetChanges().GetEarlier() > 0
 		for _, p := range s.GetProblems() {
 			if p.GetKind() == "changed" {
 				req.Items = p.GetCount()
@@ -36,7 +39,7 @@ The items keep their IDs and their old files. This runs in the background, and a
 			return printStatus(ctx, a, c, s, false)
 		}
 
-		if err := showChanges(ctx, a, c, s); err != nil {
+		if err := showChanges(ctx, a, c, s, withEarlier); err != nil {
 			return err
 		}
 		if s, err = c.ImportChanges.TakeOver(ctx, req); err != nil {
@@ -45,12 +48,14 @@ The items keep their IDs and their old files. This runs in the background, and a
 		return printStatus(ctx, a, c, s, false)
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "the `REASON` (required)")
-	cmd.Flags().BoolVar(&onlyNew, "only-new", false, "leave out values and files that an item has had before, so that an old catalogue undoes no earlier take-over")
+	cmd.Flags().BoolVar(&onlyNew, "only-new", false, "leave out values and files that an item has had before; this is the default")
+	cmd.Flags().BoolVar(&withEarlier, "with-earlier", false, "also go back to values and files that an item has had before")
+	cmd.MarkFlagsMutuallyExclusive("only-new", "with-earlier")
 	return cmd
 }
 
 // showChanges tells the first officer what is being asked for.
-func showChanges(ctx context.Context, a *cli.App, c *rpc.Client, s *nodepb.ImportStatus) error {
+func showChanges(ctx context.Context, a *cli.App, c *rpc.Client, s *nodepb.ImportStatus, withEarlier bool) error {
 	const shownItems = 20
 	if s.GetChanges() == nil {
 		return nil
@@ -63,7 +68,15 @@ func showChanges(ctx context.Context, a *cli.App, c *rpc.Client, s *nodepb.Impor
 	if (problemsView{Problems: first.Problems}).text(a.Err); first.More {
 		a.Note("there are more: dengbei import problems %s --kind changed --limit 0", s.GetId())
 	}
-	changeCountsOf(s.GetChanges()).text(a.Err)
+	if withEarlier {
+		changeCountsOf(s.GetChanges()).text(a.Err)
+		return nil
+	}
+
+	changeCountsOf(cmp.Or(s.GetNewChanges(), s.GetChanges())).text(a.Err)
+	if n := s.GetChanges().GetEarlier(); n > 0 {
+		a.Note("values and files that %d items have had before are left out; --with-earlier goes back to them", n)
+	}
 	return nil
 }
 

@@ -91,7 +91,7 @@ type folder struct {
 
 func (w *folder) list(out io.Writer, target string) {
 	for _, f := range w.got.Files {
-		fmt.Fprintf(out, "%s\t%d bytes\n", term.Safe(path.Join(target, f.Path)), f.SizeBytes)
+		fmt.Fprintf(out, "%s\t%d bytes%s\n", term.Safe(path.Join(target, f.Path)), f.SizeBytes, f.place())
 	}
 	if w.got.Differs {
 		fmt.Fprintln(out, rpc.ConversionDiffersMark)
@@ -157,7 +157,9 @@ func (w *folder) File(name string, f *nodepb.ItemFile, content io.Reader) (err e
 			return err
 		}
 	}
-	w.got.Files = append(w.got.Files, fileView{name, f.GetSizeBytes(), f.GetSha256(), f.GetSm3()})
+	written := fileOf(f)
+	written.Path = name
+	w.got.Files = append(w.got.Files, written)
 	return nil
 }
 

@@ -53,6 +53,8 @@ type itemView struct {
 	Conversions     []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
 	Differs         bool           `json:"conversion_differs,omitempty"`
 	Scans           []scanView     `json:"scans,omitempty"`
+	PagesConflict   bool           `json:"pages_conflict,omitempty"`
+	PagesUndecided  bool           `json:"pages_undecided,omitempty"`
 	ScanOf          string         `json:"scan_of,omitempty"`          // ID of the item that it is a new scan of
 	EarlierVersions []string       `json:"earlier_versions,omitempty"` // IDs, the newest first
 	ContinuedAs     string         `json:"continued_as,omitempty"`     // ID of its newest version
@@ -67,6 +69,23 @@ type fileView struct {
 	SizeBytes uint64 `json:"size_bytes"`
 	SHA256    string `json:"sha256,omitempty"`
 	SM3       string `json:"sm3,omitempty"`
+	Position  uint32 `json:"position,omitempty"` // in reading order, if the item has files in several records
+	Replaced  bool   `json:"replaced,omitempty"`
+}
+
+func fileOf(f *nodepb.ItemFile) fileView {
+	return fileView{f.GetPath(), f.GetSizeBytes(), f.GetSha256(), f.GetSm3(), f.GetPosition(), f.GetReplaced()}
+}
+
+// place says where a file stands among its item's pages, if its name does not.
+func (f fileView) place() string {
+	switch {
+	case f.Replaced:
+		return ", replaced"
+	case f.Position != 0:
+		return fmt.Sprintf(", page %d", f.Position)
+	}
+	return ""
 }
 
 func viewOf(x *nodepb.Item) itemView {
@@ -77,6 +96,7 @@ func viewOf(x *nodepb.Item) itemView {
 		Destroyed: term.Instant(x.GetDestroyedAtMillis()), LeftOutBy: x.GetLeftOutBy(),
 	}
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
+	v.PagesConflict, v.PagesUndecided = x.GetPagesConflict(), x.GetPagesUndecided()
 	v.Scans, v.ScanOf = scansOf(x), x.GetScanOf()
 	v.EarlierVersions, v.ContinuedAs, v.Held = x.GetEarlierVersions(), x.GetContinuedAs(), x.GetHeld()
 	v.NotDigitised, v.SharesWith, v.Damaged = x.GetNotDigitised(), x.GetSharesWith(), x.GetDamaged()
@@ -85,7 +105,7 @@ func viewOf(x *nodepb.Item) itemView {
 		v.Conversions = append(v.Conversions, c.GetRecord())
 	}
 	for _, f := range x.GetFiles() {
-		v.Files = append(v.Files, fileView{f.GetPath(), f.GetSizeBytes(), f.GetSha256(), f.GetSm3()})
+		v.Files = append(v.Files, fileOf(f))
 	}
 	for _, e := range x.GetMetadata() {
 		v.Metadata = append(v.Metadata, item.Element{Name: e.GetName(), Value: e.GetValue()})
@@ -121,6 +141,12 @@ func (v itemView) text(w io.Writer) {
 	if v.Damaged {
 		fmt.Fprintln(w, "files\tdamaged, and taken in as they were by two officers (原件受损，按现状导入); the inspection report of the record names them")
 	}
+	if v.PagesConflict {
+		fmt.Fprintln(w, "files\tits source has changed pages that staff had changed too, and staff's stay")
+	}
+	if v.PagesUndecided {
+		fmt.Fprintln(w, "files\tits source may have brought back a page that staff had taken out; no reader gets it until that page is removed, or their scan cancelled")
+	}
 	if v.TradeSecret {
 		fmt.Fprintln(w, "label\ttrade secret (商业秘密)")
 	}
@@ -135,7 +161,7 @@ func (v itemView) text(w io.Writer) {
 		r.text(w)
 	}
 	for _, f := range v.Files {
-		fmt.Fprintf(w, "file\t%s, %d bytes, SHA-256 %s\n", term.Safe(f.Path), f.SizeBytes, f.SHA256)
+		fmt.Fprintf(w, "file\t%s, %d bytes, SHA-256 %s%s\n", term.Safe(f.Path), f.SizeBytes, f.SHA256, f.place())
 	}
 	for _, scan := range v.Scans {
 		scan.text(w)

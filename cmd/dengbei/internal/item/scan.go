@@ -26,13 +26,15 @@ type scanView struct {
 	RegisteredAt string     `json:"registered_at"`
 	Opened       bool       `json:"opened"`
 	Files        []fileView `json:"files"`
+	Change       string     `json:"change,omitempty"`   // replace, insert or remove for one page; source for a take-over beside staff's pages
+	Position     uint32     `json:"position,omitempty"` // of that page
 }
 
 func scansOf(x *nodepb.Item) (all []scanView) {
 	for _, s := range x.GetScans() {
-		v := scanView{s.GetId(), s.GetReplaces(), s.GetReason(), term.Instant(s.GetRegisteredAtMillis()), s.GetOpened(), []fileView{}}
+		v := scanView{s.GetId(), s.GetReplaces(), s.GetReason(), term.Instant(s.GetRegisteredAtMillis()), s.GetOpened(), []fileView{}, s.GetChange(), s.GetPosition()}
 		for _, f := range s.GetFiles() {
-			v.Files = append(v.Files, fileView{f.GetPath(), f.GetSizeBytes(), f.GetSha256(), f.GetSm3()})
+			v.Files = append(v.Files, fileOf(f))
 		}
 		all = append(all, v)
 	}
@@ -43,6 +45,10 @@ func (v scanView) text(w io.Writer) {
 	switch {
 	case len(v.Files) == 0:
 		fmt.Fprintf(w, "new scan\t%s, which cannot be read now\n", v.ID)
+	case v.Position != 0:
+		fmt.Fprintf(w, "new scan\t%s, to %s page %d: %s\n", v.ID, v.Change, v.Position, term.Safe(v.Reason))
+	case v.Change != "":
+		fmt.Fprintf(w, "new scan\t%s, %d files of the source beside staff's pages: %s\n", v.ID, len(v.Files), term.Safe(v.Reason))
 	case v.Replaces:
 		fmt.Fprintf(w, "new scan\t%s, %d files in the place of those above: %s\n", v.ID, len(v.Files), term.Safe(v.Reason))
 	default:

@@ -65,9 +65,10 @@ func takeOver(r *Request) (Reply, error) {
 	if seen != nil { // the node refuses the form of an earlier plan
 		seen.Digest = r.value("changes")
 	}
+	withEarlier := r.value("with_earlier") != ""
 	_, err = r.ImportChanges.TakeOver(r.Ctx, &nodepb.TakeOverRequest{
 		Id: r.ID, Name: s.GetSettings().GetName(), Plan: r.value("plan"), Items: statusPage{ImportStatus: s}.Changed(), Reason: r.value(field),
-		ToConfirm: s.GetToConfirm(), Changes: seen, OnlyNew: r.value("only_new") != "",
+		ToConfirm: s.GetToConfirm(), Changes: seen, WithEarlier: withEarlier, OnlyNew: !withEarlier && seen.GetEarlier() > 0,
 	})
 	reply, err := r.then(err)
 	if reply.Redirect != "" {

@@ -14,13 +14,16 @@ import (
 
 // presentFiles returns those that an item consists of, in reading order.
 func presentFiles(x *nodepb.Item) []*nodepb.ItemFile {
-	files := item.InReadingOrder(x.GetFiles(), (*nodepb.ItemFile).GetPath)
-	for _, scan := range x.GetScans() {
-		if scan.GetReplaces() {
-			files = nil
-		}
-		files = slices.Concat(files, item.InReadingOrder(scan.GetFiles(), (*nodepb.ItemFile).GetPath))
+	if len(x.GetScans()) == 0 {
+		return item.InReadingOrder(x.GetFiles(), (*nodepb.ItemFile).GetPath)
 	}
+
+	files := slices.Clone(x.GetFiles())
+	for _, scan := range x.GetScans() {
+		files = append(files, scan.GetFiles()...)
+	}
+	files = slices.DeleteFunc(files, func(f *nodepb.ItemFile) bool { return f.GetPosition() == 0 })
+	slices.SortFunc(files, func(a, b *nodepb.ItemFile) int { return int(a.GetPosition()) - int(b.GetPosition()) })
 	return files
 }
 

@@ -216,6 +216,11 @@ func (o *outlet) row(it *itemlist.Current, elements []*nodepb.ItemElement) error
 			files = append(files, &nodepb.RestorePlace{Number: part.ID.Record, Path: leavingPath(f)})
 		}
 	}
+	if it.Renditions.IsRearranged() {
+		for i, p := range it.Renditions.Pages() {
+			files[i] = &nodepb.RestorePlace{Number: p.Part.ID.Record, Path: leavingPath(p.File)}
+		}
+	}
 
 	o.rows++
 	for ; elements != nil || len(files) > 0; elements = nil {

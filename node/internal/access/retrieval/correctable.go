@@ -36,6 +36,7 @@ func (s *Service) dropUnreviewedText(ctx context.Context, g *grant, items []*ite
 		}
 		if !reviewed || e.Record.GetScanOf() != nil {
 			items[i] = e.WithoutCorrection()
+			items[i].Item.Files = e.Item.Files // not the replaced ones
 		}
 		if !reviewed {
 			blankCorrected(items[i].Item, e.Item)

@@ -15,7 +15,8 @@ import (
 
 // Document is an item as it is read now, with its new scans.
 type Document struct {
-	Parts       []*itemlist.Entry  // the item, or the scan that replaces it, and the scans that were added
+	Parts       []*itemlist.Entry  // the item and its scans, each with its present files
+	Order       []itemlist.Page    // of their files, unless the parts simply follow each other
 	ScanOmitted bool               // a new scan is closed to the caller or the reader, or cannot be read
 	Copy        *nodepb.ReaderCopy // if one was asked for
 
@@ -68,7 +69,7 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 
 	var closed error
 	d.Parts = slices.DeleteFunc(d.Parts, func(part *itemlist.Entry) bool {
-		if part == e { // the viewer decides page by page
+		if part.ID == e.ID { // the viewer decides page by page
 			return false
 		}
 		_, closed = s.Viewing(ctx, part.Record, req.GetUse(), nodepb.ReadLevel_LOCAL).File(part.Item.Files[0].FullPath(), part.ID.Ordinal)
@@ -82,6 +83,9 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 			return nil, err
 		}
 		return nil, errReplaced(e.ID)
+	}
+	if c.Renditions.IsRearranged() {
+		d.Order = c.Renditions.Pages()
 	}
 	d.ScanOmitted = c.Unread != nil || len(d.Parts) < len(c.Renditions.Present())
 	return d, nil

@@ -62,12 +62,13 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 		return err
 	}
 	defer s.repos.Urgent.Begin()()
+	positions := positionsIn(named, req)
 	for len(items) > 0 {
 		n := 1
 		for n < len(items) && items[n].ID.Record == items[0].ID.Record {
 			n++
 		}
-		if err := s.sendItems(stream, items[:n]); err != nil {
+		if err := s.sendItems(stream, items[:n], positions); err != nil {
 			if ctx.Err() == nil && isFailure(err) {
 				s.refund(ctx, r)
 			}
@@ -82,8 +83,28 @@ func errNotDigitised(id item.ID) error {
 	return message.New("use.not_digitised", "item", id.String()).Wrap(rpc.ErrState)
 }
 
+// partFile names a file of an item or of a scan.
+type partFile struct {
+	part item.ID
+	path string
+}
+
+// positionsIn returns the places of the files of those items that go out in several parts.
+func positionsIn(items []*itemlist.Current, req *nodepb.GetItemsRequest) map[partFile]int {
+	positions := map[partFile]int{}
+	for _, c := range items {
+		if req.GetAsRegistered() || len(c.Renditions.Present()) == 1 {
+			continue
+		}
+		for _, p := range c.Renditions.Pages() {
+			positions[partFile{p.Part.ID, p.FullPath()}] = p.Position
+		}
+	}
+	return positions
+}
+
 // sendItems sends items of one record.
-func (s *Service) sendItems(stream nodepb.Items_GetServer, items []*itemlist.Entry) (err error) {
+func (s *Service) sendItems(stream nodepb.Items_GetServer, items []*itemlist.Entry, positions map[partFile]int) (err error) {
 	files, err := s.lists.OpenPayload(stream.Context(), items[0].Record)
 	if err != nil {
 		return err
@@ -93,6 +114,9 @@ func (s *Service) sendItems(stream nodepb.Items_GetServer, items []*itemlist.Ent
 		start := &nodepb.ItemStart{}
 		if start.Item, err = s.itemView(e); err != nil {
 			return err
+		}
+		for _, f := range start.GetItem().GetFiles() {
+			f.Position = uint32(positions[partFile{e.ID, f.GetPath()}])
 		}
 		if start.Proof, err = s.proofIfPublished(e); err != nil {
 			return err

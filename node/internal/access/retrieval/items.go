@@ -132,11 +132,9 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if v.Metadata = itemlist.ViewElements(e.Item.Metadata); !slices.Equal(e.Description.Metadata, e.Item.Metadata) {
 		v.PresentMetadata = itemlist.ViewElements(e.Description.Metadata)
 	}
-	damaged, err := recordinfo.DamagedItems(s.keys, e.Record)
-	if err != nil {
+	if v.Damaged, err = s.isDamaged(e); err != nil {
 		return nil, err
 	}
-	v.Damaged = slices.Contains(damaged, e.ID.Ordinal)
 	v.Revisions = itemlist.ViewRevisions(e.Item, !rpc.CallerOf(ctx).Subject.Has(identity.Registrant))
 	if err := s.records.AddConversions(ctx, e, v); err != nil {
 		return nil, err
@@ -230,6 +228,7 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 		return nil, err
 	}
 	reply.Policy, reply.Check = policy.Format(), s.certificates.PaperCheck(e.Record, e.ID.String())
+	reply.ScanOf = s.scannedItem(ctx, e)
 	reply.AuthorityName, reply.UnitName = s.records.NamesOf(e.Record)
 	if reply.Caveats, err = recordinfo.UnnamedCaveats(s.keys, e.Record); err != nil {
 		return nil, err

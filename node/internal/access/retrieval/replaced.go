@@ -46,9 +46,10 @@ func (s *Service) replacementsIn(ctx context.Context, number string) *replacemen
 }
 
 func (r *replacements) add(c *itemlist.Current) {
-	replaced, unread := c.Replaced()
-	if !replaced && unread == nil {
-		return
+	replaced, unread := c.HasReplaced()
+	files := c.ReplacedFiles()
+	if unread != nil {
+		files = c.Item.Files
 	}
 
 	id, by := c.ID, ""
@@ -59,7 +60,7 @@ func (r *replacements) add(c *itemlist.Current) {
 		by = c.Replacement().String()
 	}
 
-	for _, f := range c.Item.Files {
+	for _, f := range files {
 		x := &nodepb.ReplacedFile{Item: id.String(), By: by}
 		if f.Container != "" {
 			x.Member = f.Path

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/pagemerge"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -18,10 +20,12 @@ import (
 // addScans lists the new scans of an item in its view.
 func (s *Service) addScans(ctx context.Context, c *itemlist.Current, v *nodepb.Item) error {
 	v.NotDigitised = c.Description.IsNotDigitised()
+	v.PagesConflict, v.PagesUndecided = c.Merge == pagemerge.Conflict, c.Merge == pagemerge.Undecided
 	if c.Unlisted() != nil {
 		return s.addUnreadScans(c.Entry, v)
 	}
 
+	v.Files = viewFiles(c.Renditions[0])
 	for _, scan := range c.Renditions.Scans() {
 		if s.mayDescribe(ctx, visibility.Of(scan.Record, scan.ID.Ordinal, scan.Item)) != nil {
 			continue
@@ -33,12 +37,53 @@ func (s *Service) addScans(ctx context.Context, c *itemlist.Current, v *nodepb.I
 
 		_, closed := s.Viewing(ctx, scan.Record, "", nodepb.ReadLevel_LOCAL).File(scan.Item.Files[0].FullPath(), scan.ID.Ordinal)
 		v.Scans = append(v.Scans, &nodepb.ItemScan{
-			Id: scan.ID.String(), Record: scan.ID.Record, Replaces: scan.Replaces, Reason: scan.Reason, Files: itemlist.View(scan.ID, scan.Item).GetFiles(),
+			Id: scan.ID.String(), Record: scan.ID.Record, Replaces: scan.Replaces(), Reason: scan.Reason, Files: viewFiles(scan),
 			RegisteredAtMillis: scan.Record.GetRegisteredAtMillis(), Opened: opened[scan.ID.Ordinal], Closed: WhyClosed(closed),
-			Replaced: scan.Replaced,
+			Replaced: scan.Replaced, Change: changeNames[scan.Mode], Position: uint32(scan.Position),
 		})
 	}
 	return nil
+}
+
+// scannedItem returns the ID, the archival code and the title of the item that an entry is a scan of. The scan's row has only the ID, since
+// the description may be corrected. Like any paper, the proof has no description of a trade secret.
+func (s *Service) scannedItem(ctx context.Context, e *itemlist.Entry) []string {
+	if e.Of == nil || !e.Of.Scan {
+		return nil
+	}
+	id := e.Of.ID().String()
+	found, err := s.entries(ctx, id)
+	if err != nil || recordinfo.TitleWithheld(found[0].Item) { // the scan may outlast its item's list
+		return []string{id}
+	}
+	return []string{id, found[0].Item.Code, found[0].Item.Title}
+}
+
+// isDamaged reports whether officers have accepted a damaged file with the item, or with a scan, and that still counts.
+func (s *Service) isDamaged(c *itemlist.Current) (bool, error) {
+	for _, part := range c.Renditions.Present() {
+		damaged, err := recordinfo.DamagedItems(s.keys, part.Record)
+		if err != nil || slices.Contains(damaged, part.ID.Ordinal) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// changeNames has the API's word for each mode of a scan that neither replaces nor follows all files.
+var changeNames = map[string]string{
+	itemlist.ScanReplacesPage: "replace", itemlist.ScanInsertsPage: "insert", itemlist.ScanRemovesPage: "remove", itemlist.ScanUpdates: "source",
+}
+
+// viewFiles returns those of a rendition, with their places among the item's pages.
+func viewFiles(r itemlist.Rendition) (all []*nodepb.ItemFile) {
+	replaced := r.HasReplaced()
+	for _, f := range r.Item.Files {
+		v := itemlist.ViewFile(f)
+		v.Position = uint32(r.PositionOf(f))
+		v.Replaced, all = replaced && v.GetPosition() == 0, append(all, v)
+	}
+	return all
 }
 
 // addUnreadScans says what the registry knows of an item's scans, so that the item is still shown while their lists cannot be read.
@@ -57,7 +102,8 @@ func (s *Service) addUnreadScans(e *itemlist.Entry, v *nodepb.Item) error {
 }
 
 // partsUnder returns those of an item's present renditions that go out under a request, or with a nil one. A scan that is not opened needs
-// an officer's approval that was given when it was registered already: nobody could look at a later one.
+// an officer's approval that was given when it was registered already: nobody could look at a later one. Only a scan that adds pages may
+// be missing from what goes out.
 func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current) (covered []*itemlist.Entry, _ error) {
 	if len(c.Renditions.Scans()) == 0 {
 		return c.Renditions.Present(), nil
@@ -65,6 +111,9 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 
 	approvedAt := int64(math.MaxInt64)
 	if a != nil {
+		if c.Merge == pagemerge.Undecided && !a.byUnit() {
+			return nil, message.New("scan.undecided", "item", c.ID.String()).Wrap(rpc.ErrDenied)
+		}
 		hidden, err := s.keys.OpenHidden(a.GetDecision().GetSealed())
 		if err != nil {
 			return nil, err
@@ -75,7 +124,7 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 	}
 
 	for _, scan := range c.Renditions.Present() {
-		if scan == c.Entry {
+		if scan.ID == c.ID {
 			covered = append(covered, scan)
 			continue
 		}
@@ -85,16 +134,26 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 			return nil, err
 		}
 		isLater := scan.Record.GetRegisteredAtMillis() > approvedAt || a != nil && a.approvedBefore(scan.Record)
-		if !opened[scan.ID.Ordinal] && isLater {
-			continue
+		err = rpc.ErrDenied
+		if opened[scan.ID.Ordinal] || !isLater {
+			err = s.mayHave(ctx, scan)
 		}
-		if err := s.mayHave(ctx, scan); err == nil {
+
+		switch {
+		case err == nil:
 			covered = append(covered, scan)
-		} else if !errors.Is(err, rpc.ErrDenied) {
+		case !errors.Is(err, rpc.ErrDenied):
 			return nil, err
+		case standsForOthers(scan):
+			return nil, nil
 		}
 	}
 	return covered, nil
+}
+
+// standsForOthers reports a scan that has taken the place of files, so that its item is not whole without it.
+func standsForOthers(scan *itemlist.Entry) bool {
+	return itemlist.ReadScanRow(scan.Item.Metadata).TakesAway()
 }
 
 func errReplaced(id item.ID) error {
@@ -115,7 +174,7 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 
 		if !withScans {
 			forReader := g.use != nil && !g.use.byUnit()
-			if forReader && (c.Renditions[0].Replaced || c.Unread != nil) {
+			if forReader && (c.Renditions[0].HasReplaced() || c.Merge == pagemerge.Undecided || c.Unread != nil) {
 				return nil, errReplaced(e.ID)
 			}
 			own = append(own, e)
@@ -131,8 +190,8 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 		}
 
 		for _, part := range parts {
-			if part == e {
-				own = append(own, e)
+			if part.ID == e.ID {
+				own = append(own, part)
 			} else if !slices.ContainsFunc(items, func(named *itemlist.Current) bool { return named.ID == part.ID }) {
 				scans = append(scans, part.ScanOf(e))
 			}
@@ -141,29 +200,33 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	return append(own, scans...), nil
 }
 
-// checkNotReplaced refuses a scan or a conversion that was named by its own ID, once a new scan has replaced it.
+// checkNotReplaced refuses a scan or a conversion that was named by its own ID, once a new scan has replaced any of its files.
 func checkNotReplaced(e *itemlist.Current) error {
 	if e.Of == nil || len(e.Renditions.Scans()) > 0 { // its renditions say what goes out
 		return nil
 	}
-	replaced, err := e.Replaced()
+	replaced, err := e.HasReplaced()
 	if replaced {
 		return errReplaced(e.ID)
 	}
 	return err
 }
 
-// hasOpenedFiles reports whether the first of an opened item's present files have passed a review too.
+// hasOpenedFiles reports whether the first of an opened item's present files, and all that stand for others, have passed a review too.
 func (s *Service) hasOpenedFiles(ctx context.Context, c *itemlist.Current) (bool, error) {
-	if c.Unread != nil {
+	if c.Unread != nil || c.Merge == pagemerge.Undecided {
 		return false, nil
 	}
 
-	parts := c.Renditions.Present()
-	first := slices.IndexFunc(parts, func(part *itemlist.Entry) bool { return len(part.Item.Files) > 0 })
-	if first < 0 || parts[first] == c.Entry {
-		return true, nil
+	parts := slices.DeleteFunc(c.Renditions.Present(), func(part *itemlist.Entry) bool { return len(part.Item.Files) == 0 })
+	for i, part := range parts {
+		isNeeded := i == 0 || standsForOthers(part)
+		if part.ID == c.ID || !isNeeded {
+			continue
+		}
+		if opened, err := s.opened(ctx, part.Record); err != nil || !opened[part.ID.Ordinal] {
+			return false, err
+		}
 	}
-	opened, err := s.opened(ctx, parts[first].Record)
-	return opened[parts[first].ID.Ordinal], err
+	return true, nil
 }

@@ -39,7 +39,7 @@ func (s *sharers) turnTo(ctx context.Context, rec *registrypb.Record) {
 func (s *Service) replacedItems(ctx context.Context, rec *registrypb.Record) (map[int]error, error) {
 	why := map[int]error{}
 	return why, s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
-		if c.Renditions[0].Replaced {
+		if c.Renditions[0].HasReplaced() {
 			why[c.ID.Ordinal] = message.New("shared.replaced", "item", c.ID.String()).Wrap(ErrShared)
 		} else if c.Unread != nil {
 			why[c.ID.Ordinal] = c.Unread

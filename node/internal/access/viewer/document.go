@@ -59,6 +59,9 @@ func (s *Server) documentPage(ctx context.Context, req *nodepb.RecordPageRequest
 			return nil, err
 		}
 	}
+	if d.Order != nil {
+		d.rearrange()
+	}
 	if d.pages == 0 {
 		return nil, message.New("use.no_files", "item", req.GetItem()).Wrap(rpc.ErrState)
 	}
@@ -124,7 +127,11 @@ func (d *document) add(ctx context.Context, e *itemlist.Entry) error {
 		sections = append(sections, sec)
 	}
 
-	d.number(sections, e.SamePages(pages))
+	var same []itemlist.PageFormat
+	if d.Order == nil { // otherwise staff's change may be in the format that would be hidden
+		same = e.SamePages(pages)
+	}
+	d.number(sections, same)
 	d.c.Search.ReadFirst(rec.GetSeq(), e.ID.Ordinal)
 	return nil
 }
@@ -151,6 +158,24 @@ func (d *document) number(sections []section, same []itemlist.PageFormat) {
 			d.repeated, passed[format] = append(d.repeated, sec), passed[format]+sec.pages
 		}
 	}
+}
+
+// rearrange numbers the pages anew, where those of a scan stand between the others.
+func (d *document) rearrange() {
+	type partFile struct {
+		part item.ID
+		file item.File
+	}
+	positions := map[partFile]int{}
+	for _, p := range d.Order {
+		positions[partFile{p.Part.ID, p.File}] = p.Position
+	}
+
+	sections := slices.SortedFunc(slices.Values(d.sections), func(a, b section) int {
+		return positions[partFile{a.ID, a.file}] - positions[partFile{b.ID, b.file}]
+	})
+	d.sections, d.pages = nil, 0
+	d.number(sections, nil)
 }
 
 func (d *document) sight(ctx context.Context, sec section, page int) (retrieval.Sight, error) {

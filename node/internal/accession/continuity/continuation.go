@@ -9,6 +9,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/pagemerge"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
@@ -236,12 +237,11 @@ func (c *Continuation) EachLine(visit func(stated, described *item.Item, pairs [
 // Returns reports whether a line would bring the content of a destroyed item back.
 func (p Pair) Returns(line *item.Item) bool { return p.Destroyed() && len(line.Files) > 0 }
 
-// KeptScans returns the new scans that stay with a line's item, and whether one of them hides files that the line has changed.
+// KeptScans returns the new scans that stay with a line's item, and whether the line has changed the same pages.
 func (p Pair) KeptScans(line *item.Item) (kept itemlist.Renditions, conflict bool) {
 	if p.Guessed || p.Current == nil {
 		return nil, false
 	}
-	kept = p.Current.NeededBeside(line.Files)
-	replaces := slices.ContainsFunc(kept, func(r itemlist.Rendition) bool { return r.Replaces })
-	return kept, replaces && !itemlist.SameContent(p.Current.SourceFiles(), line.Files)
+	kept, outcome := p.Current.Beside(line.Files)
+	return kept, outcome != pagemerge.Clean && !itemlist.SameContent(p.Current.SourceFiles(), line.Files)
 }

@@ -3,7 +3,6 @@ package continuity
 import (
 	"slices"
 
-	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/item"
 )
 
@@ -50,9 +49,9 @@ func pairOf(e *Earlier, ordinal int, line *item.Item, guessed bool) Pair {
 		return p
 	}
 
-	needed := e.Current.NeededBeside(line.Files)
-	isReplaced := slices.ContainsFunc(needed, func(r itemlist.Rendition) bool { return r.Replaces })
-	if !isReplaced && len(LeftOutFiles(e.Current.SourceFiles(), line.Files)) > 0 {
+	needed, _ := e.Current.Beside(line.Files)
+	isPresent := func(f item.File) bool { return slices.Contains(e.Current.Description.Files, f) }
+	if slices.ContainsFunc(LeftOutFiles(e.Current.SourceFiles(), line.Files), isPresent) {
 		p.Guessed, p.Replaces, p.Unsure = true, false, false
 	}
 	if guessed && (len(needed) > 0 || e.Current.Unread != nil) {

@@ -124,7 +124,7 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 			}
 		}
 
-		if replaced, _ := now.Replaced(); len(c.files) > 0 && now.InForce() && !replaced && !hasReplaced {
+		if replaced, _ := now.HasReplaced(); len(c.files) > 0 && now.InForce() && !replaced && !hasReplaced {
 			c.item.Title, err = now.ProvedTitle()
 			all = append(all, c)
 		}

@@ -35,12 +35,16 @@ func (r changeReader) open(p *nodepb.ImportProblem) *nodepb.ImportChange {
 	if len(p.GetSealedChange()) == 0 {
 		return nil
 	}
-	if _, known := r.seeds[p.GetRecord()]; !known {
-		if rec, err := r.c.Ledger.State().RecordByNumber(p.GetRecord()); err == nil {
-			r.seeds[p.GetRecord()] = r.index.hiddenOf(rec).Seed
+	return r.seedOf(p.GetRecord()).Open(p)
+}
+
+func (r changeReader) seedOf(number string) importplan.RecordSeed {
+	if _, known := r.seeds[number]; !known {
+		if rec, err := r.c.Ledger.State().RecordByNumber(number); err == nil {
+			r.seeds[number] = r.index.hiddenOf(rec).Seed
 		}
 	}
-	return r.seeds[p.GetRecord()].Open(p)
+	return r.seeds[number]
 }
 
 func changedProblems() *nodepb.ListImportProblemsRequest {
@@ -58,8 +62,8 @@ func (s *Service) countChanges(plan *importplan.Plan) (all, onlyNew *nodepb.Impo
 		countChange(all, c)
 		countChange(onlyNew, withoutEarlier(c))
 
-		fmt.Fprintln(sum, p.GetItem(), c.GetItem(), c.GetCorrections(), c.GetLastScan(), c.GetFiles())
-		if !importplan.HasConflict(c.GetKept()) {
+		fmt.Fprintln(sum, p.GetItem(), c.GetItem(), c.GetCorrections(), c.GetLastScan(), c.GetFiles(), c.GetEarlierFiles(), c.GetLeft())
+		if !isLeft(c) {
 			for _, f := range c.GetFields() {
 				fmt.Fprintf(sum, "%q\n", f.GetName())
 			}
@@ -81,10 +85,12 @@ func countChange(n *nodepb.ImportChangeCounts, c *nodepb.ImportChange) {
 		}
 	}
 
-	count(&n.StaffWork, len(c.GetKept()) > 0 || keepsScan(c))
-	if importplan.HasConflict(c.GetKept()) { // nothing of it is taken over
+	count(&n.StaffWork, len(c.GetKept()) > 0 || c.GetScannedByStaff())
+	if isLeft(c) {
+		n.Left++
 		return
 	}
+	count(&n.Earlier, c.GetEarlierFiles() || slices.ContainsFunc(c.GetFields(), (*nodepb.ImportFieldChange).GetEarlier))
 	count(&n.ShortenedTerms, c.GetShortensTerm())
 	count(&n.NewFiles, c.GetFiles())
 	count(&n.ReplacedScans, replacesScan(c))
@@ -96,7 +102,12 @@ func countChange(n *nodepb.ImportChangeCounts, c *nodepb.ImportChange) {
 	}
 }
 
-// withoutEarlier returns a change without the values that its item has had before. Its files stay, since only the take-over reads them.
+// isLeft reports a change of which nothing is taken over.
+func isLeft(c *nodepb.ImportChange) bool {
+	return c.GetLeft() != "" || importplan.HasConflict(c.GetKept())
+}
+
+// withoutEarlier returns a change without the values and files that its item has had before.
 func withoutEarlier(c *nodepb.ImportChange) *nodepb.ImportChange {
 	if c == nil {
 		return nil
@@ -104,6 +115,7 @@ func withoutEarlier(c *nodepb.ImportChange) *nodepb.ImportChange {
 
 	c = proto.CloneOf(c)
 	c.Fields = slices.DeleteFunc(c.Fields, (*nodepb.ImportFieldChange).GetEarlier)
+	c.Files, c.EarlierFiles = c.GetFiles() && !c.GetEarlierFiles(), false
 	if c.OnlyNewShortensTerm != nil { // an earlier release has not worked that out
 		c.ShortensTerm = c.GetOnlyNewShortensTerm()
 	}
@@ -181,7 +193,7 @@ func withValues(first *message.Message, c *nodepb.ImportChange) *message.Message
 	both := func(f *nodepb.ImportFieldChange) string {
 		return fmt.Sprintf("%s “%s” → “%s”", shown(f.GetName()), shown(f.GetFrom()), shown(f.GetTo()))
 	}
-	var values, corrected, kept, conflicts []string
+	var values, corrected, earlier, kept, conflicts []string
 	for _, f := range c.GetKept() {
 		if f.GetConflict() {
 			conflicts = append(conflicts, both(f))
@@ -194,6 +206,9 @@ func withValues(first *message.Message, c *nodepb.ImportChange) *message.Message
 		if f.GetCorrected() {
 			corrected = append(corrected, shown(f.GetName()))
 		}
+		if f.GetEarlier() {
+			earlier = append(earlier, shown(f.GetName()))
+		}
 	}
 
 	var whole error = first
@@ -203,12 +218,20 @@ func withValues(first *message.Message, c *nodepb.ImportChange) *message.Message
 		}
 	}
 	note(len(values) > 0, message.New("imports.change_values", "value", strings.Join(values, "、")))
-	note(len(corrected) > 0, message.New("imports.change_corrected", "value", strings.Join(corrected, "、")))
-	note(c.GetShortensTerm(), message.New("imports.change_term"))
-	note(replacesScan(c), message.New("imports.change_scan", "item", c.GetLastScan()))
 	note(len(kept) > 0, message.New("imports.change_kept", "value", strings.Join(kept, "、")))
 	note(len(conflicts) > 0, message.New("imports.change_conflict", "value", strings.Join(conflicts, "、")))
-	note(keepsScan(c), message.New("imports.change_scan_kept", "item", c.GetLastScan()))
+	if isLeft(c) {
+		note(len(conflicts) == 0 && c.GetLeft() == importplan.LeftConflict, message.New("imports.change_page_conflict"))
+		note(len(conflicts) == 0 && c.GetLeft() != importplan.LeftConflict, message.New("imports.change_left"))
+		return message.Of(whole)
+	}
+
+	note(len(corrected) > 0, message.New("imports.change_corrected", "value", strings.Join(corrected, "、")))
+	note(len(earlier) > 0, message.New("imports.change_earlier", "value", strings.Join(earlier, "、")))
+	note(c.GetEarlierFiles(), message.New("imports.change_earlier_files"))
+	note(c.GetShortensTerm(), message.New("imports.change_term"))
+	note(replacesScan(c), message.New("imports.change_scan", "item", c.GetLastScan()))
+	note(keepsScan(c), message.New("imports.change_scan_kept"))
 	return message.Of(whole)
 }
 
@@ -222,9 +245,10 @@ func (s *Service) DescribeTakeOver(ctx context.Context, req *nodepb.TakeOverRequ
 	if err != nil || plan.Digest() != req.GetPlan() { // its approval fails
 		return req, nil
 	}
-	if outcome := t.current().Outcome; req.GetChanges() == nil || req.GetOnlyNew() {
+	if outcome := t.current().Outcome; !goesBack(req) {
 		req = proto.CloneOf(req)
-		req.Changes, req.OnlyNew = cmp.Or(outcome.NewChanges, outcome.Changes), true
+		req.Changes, req.WithEarlier = cmp.Or(outcome.NewChanges, outcome.Changes), false
+		req.OnlyNew = req.GetOnlyNew() || outcome.Changes.GetEarlier() > 0 || outcome.NewChanges == nil // the review then says so
 	}
 
 	page, err := plan.Problems(&nodepb.ListImportProblemsRequest{Kind: importplan.KindChanged, PageSize: reviewedItems})
@@ -236,7 +260,7 @@ func (s *Service) DescribeTakeOver(ctx context.Context, req *nodepb.TakeOverRequ
 	}
 	for _, p := range page.GetProblems() {
 		c := p.GetChange()
-		if req.GetOnlyNew() {
+		if !goesBack(req) {
 			c = withoutEarlier(c)
 		}
 

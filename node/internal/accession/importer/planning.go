@@ -118,6 +118,9 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 	if err := s.compareNewer(ctx, t, plan, source); err != nil {
 		return o, err
 	}
+	if err := s.forecast(ctx, t, plan, source); err != nil {
+		return o, err
+	}
 	if o.Changes, o.NewChanges, err = s.countChanges(plan); err != nil {
 		return o, err
 	}

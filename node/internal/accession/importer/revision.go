@@ -69,11 +69,6 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 			if v == nil {
 				continue
 			}
-			if v.ScannedByStaff && len(c.Fields) > 0 { // if its files are left, so is its row, which may count their pages
-				if _, err := r.newScan(ctx, c, v); err != nil {
-					return err
-				}
-			}
 			if r.chooseFields(c, v) {
 				changes = append(changes, c)
 				corrections = append(corrections, Correction{c.ID, c.AppliedTo(v.Now.Metadata), len(v.Now.Revisions())})
@@ -120,7 +115,8 @@ func (r *revision) chooseFields(c *importplan.Change, v *itemlist.Versions) bool
 	unlisted := func(f *nodepb.ImportFieldChange) bool {
 		return !slices.ContainsFunc(c.Listed.GetFields(), func(listed *nodepb.ImportFieldChange) bool { return proto.Equal(f, listed) })
 	}
-	if int(c.Listed.GetCorrections()) != len(v.Now.Revisions()) || slices.ContainsFunc(c.Fields, unlisted) {
+	scannedSince := c.Listed.GetFiles() && v.ScannedByStaff && v.LastScan != c.Listed.GetLastScan() // the row may count the source's pages
+	if scannedSince || int(c.Listed.GetCorrections()) != len(v.Now.Revisions()) || slices.ContainsFunc(c.Fields, unlisted) {
 		c.Left = importplan.LeftUnseen
 	} else if c.LiftsLabel(v.Now) {
 		c.Left = importplan.LeftDescription
@@ -164,12 +160,41 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 	return ctx.Err()
 }
 
-// newScan returns the hashed files of a change, merged with staff's pages. It is nil if the item has them, or the change is left.
-// Unchanged files are among them, so that the scan is the whole item; a repository stores their bytes once.
+func hasNewFiles(c *importplan.Change) bool {
+	return c.Left == "" && c.Listed.GetFiles() && len(c.Files) > 0
+}
+
+// sharesFiles reports an item whose scan would show other items.
+func sharesFiles(v *itemlist.Versions) bool {
+	return slices.ContainsFunc(v.First.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement })
+}
+
+// newScan returns the scan of a change, as far as the officers have approved it; else nil.
 func (r *revision) newScan(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (*rescan.Scan, error) {
-	if c.Left != "" || !c.Listed.GetFiles() || len(c.Files) == 0 || v == nil {
+	if !hasNewFiles(c) || v == nil {
 		return nil, nil
 	}
+	scan, err := r.judgeFiles(ctx, c, v)
+	if scan == nil {
+		return nil, err
+	}
+
+	switch goesBack := importplan.GoesBack(v, filesOf(scan.Files)); {
+	case goesBack && !r.word.Earlier:
+		c.Kept = importplan.LeftEarlier
+	case goesBack && !c.Listed.GetEarlierFiles(), v.LastScan != c.Listed.GetLastScan():
+		c.Left = importplan.LeftUnseen
+	case sharesFiles(v):
+		c.Left = importplan.LeftShared
+	default:
+		return scan, nil
+	}
+	return nil, nil
+}
+
+// judgeFiles returns a scan with the hashed files of a change. It is nil if the item has the change, or the change is left.
+// Unchanged files are among them, so that the scan is the source's whole word; a repository stores their bytes once.
+func (r *revision) judgeFiles(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (*rescan.Scan, error) {
 	var files []intake.File
 	for _, planned := range c.Files {
 		pair := digest.NewPair()
@@ -186,36 +211,28 @@ func (r *revision) newScan(ctx context.Context, c *importplan.Change, v *itemlis
 		files = append(files, f)
 	}
 
-	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
-	areThese := func(had []item.File) bool { return slices.EqualFunc(files, had, same) }
-	scan := &rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: files, Follows: c.Listed.GetLastScan()}
 	verdict := importplan.FilesAgree
 	if v.ScannedByStaff {
-		verdict, scan.Pages = importplan.JudgeFiles(v, pagesOf(files))
+		verdict = importplan.JudgeFiles(v, filesOf(files))
 	}
 
+	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
 	switch {
-	case areThese(v.NewestFiles()), verdict == importplan.FilesStay:
+	case slices.EqualFunc(files, v.NewestFiles(), same), verdict == importplan.FilesStay:
+		return nil, nil
 	case verdict == importplan.FilesConflict:
 		c.Left = importplan.LeftConflict
-	case !r.word.Earlier && slices.ContainsFunc(v.Files, areThese):
-		c.Left = importplan.LeftEarlier
-	case v.LastScan != c.Listed.GetLastScan():
-		c.Left = importplan.LeftUnseen
-	case slices.ContainsFunc(v.First.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement }):
-		c.Left = importplan.LeftShared // its scan would show the other items
-	default:
-		return scan, nil
+		return nil, nil
 	}
-	return nil, nil
+	return &rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: verdict == importplan.FilesAgree, Files: files, Follows: c.Listed.GetLastScan()}, nil
 }
 
-// pagesOf returns the SHA-256 digests of some files in reading order.
-func pagesOf(files []intake.File) (digests []string) {
-	for _, f := range item.InReadingOrder(files, func(f intake.File) string { return f.Path }) {
-		digests = append(digests, f.SHA256.Hex())
+// filesOf returns some files by their paths and SHA-256 digests.
+func filesOf(files []intake.File) (all []item.File) {
+	for _, f := range files {
+		all = append(all, item.File{Path: f.Path, SHA256: f.SHA256.Hex()})
 	}
-	return digests
+	return all
 }
 
 func (r *revision) register(ctx context.Context, number string, scans []rescan.Scan) error {

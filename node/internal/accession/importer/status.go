@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -29,7 +30,7 @@ func (s *Service) status(t *task) *nodepb.ImportStatus {
 		v.ApprovedBy, v.StartedAtMillis = p.Approval.Names, call.MillisOf(p.Approval.At)
 	}
 	v.Id, v.Settings, v.Limits, v.FreeBytes = t.id, p.Settings, p.Limits, -1
-	v.TakeOver, v.Changes = p.TakeOver.view(), p.Outcome.Changes
+	v.TakeOver, v.Changes, v.NewChanges = p.TakeOver.view(), p.Outcome.Changes, cmp.Or(p.Outcome.NewChanges, p.Outcome.Changes)
 	if free, err := s.c.RoomBytes(); err == nil {
 		v.FreeBytes = free
 	}

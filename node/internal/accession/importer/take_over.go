@@ -107,6 +107,11 @@ func (s *Service) toTakeOver(ctx context.Context, req *nodepb.TakeOverRequest) (
 	return t, s.c.Ingest.MaySubmitOwn()
 }
 
+// goesBack reports whether the officers ask for the values and files that items have had before, and have seen how many these are.
+func goesBack(req *nodepb.TakeOverRequest) bool {
+	return req.GetWithEarlier() && !req.GetOnlyNew() && req.GetChanges() != nil
+}
+
 // maxTakeOverReason is a length that both corrections and scans take.
 const maxTakeOverReason = 200
 
@@ -118,7 +123,7 @@ func (s Server) TakeOver(ctx context.Context, req *nodepb.TakeOverRequest) (*nod
 	}
 	caller := rpc.CallerOf(ctx).Subject
 	word := takeOver{Plan: req.GetPlan(), Reason: strings.TrimSpace(req.GetReason()), By: caller, Second: caller}
-	word.Earlier = req.GetChanges() != nil && !req.GetOnlyNew()
+	word.Earlier = goesBack(req)
 	if word.Second.Account = call.Approver(ctx); word.Second.Account == "" {
 		return nil, fmt.Errorf("take over the changes of import %s without a second officer: %w", t.id, rpc.ErrDenied)
 	}
@@ -147,7 +152,7 @@ func (s *Service) takeOverAll(ctx context.Context, t *task) error {
 	defer source.Close()
 
 	t.note(func(p *progress) { p.waits = false })
-	byRecord, outdated, err := s.readChanges(ctx, t, source)
+	byRecord, outdated, err := s.approvedChanges(ctx, t, source)
 	if err != nil {
 		return err
 	}
@@ -168,41 +173,61 @@ func (s *Service) takeOverAll(ctx context.Context, t *task) error {
 	return t.replan(func(st *state) { st.TakeOver = r.word })
 }
 
-// readChanges returns those that the officers have approved, record by record and in the order of the items. There are none if the
-// source is no longer that of their plan, or if release 0.5 has made that and shown them no values.
-func (s *Service) readChanges(ctx context.Context, t *task, source *importplan.Source) (byRecord [][]*importplan.Change, outdated bool, _ error) {
+// approvedChanges returns those that the officers have approved. There are none if the source is no longer that of their plan, or if
+// release 0.5 has made that and shown them no values.
+func (s *Service) approvedChanges(ctx context.Context, t *task, source *importplan.Source) (_ [][]*importplan.Change, outdated bool, _ error) {
 	now, cfg := t.current(), s.c.Node.Current()
 	if _, outdated := errors.AsType[importplan.OutdatedError](new(importplan.CatalogueWatch).Check(ctx, &cfg, now.plan, 0)); outdated || now.Outcome.Changes == nil {
 		return nil, true, nil
 	}
 
-	keys, listed, reader := map[importplan.Key]bool{}, map[importplan.Key]*nodepb.ImportChange{}, s.newChangeReader()
-	err := eachProblem(now.plan, changedProblems(), func(p *nodepb.ImportProblem) {
-		if key, err := importplan.ParseKey(p.GetItem()); err == nil {
-			keys[key], listed[key] = true, reader.open(p)
-		}
-	})
+	listed, err := s.listedChanges(now.plan)
 	if err != nil {
 		return nil, false, err
 	}
-	registered, err := s.standingsOf(ctx, t)
-	if err != nil {
-		return nil, false, err
-	}
-	changes, plan, err := importplan.ReadChanges(ctx, t.planPath(), source, now.Settings, registered, keys)
+	byRecord, plan, err := s.readChanges(ctx, t, source, listed)
 	if err != nil || plan != now.TakeOver.Plan {
 		return nil, err == nil, err
 	}
+	return byRecord, false, nil
+}
+
+// listedChanges returns those of a plan. One that cannot be opened is nil.
+func (s *Service) listedChanges(plan *importplan.Plan) (map[importplan.Key]*nodepb.ImportChange, error) {
+	listed, reader := map[importplan.Key]*nodepb.ImportChange{}, s.newChangeReader()
+	return listed, eachProblem(plan, changedProblems(), func(p *nodepb.ImportProblem) {
+		if key, err := importplan.ParseKey(p.GetItem()); err == nil {
+			listed[key] = reader.open(p)
+		}
+	})
+}
+
+// readChanges returns what the source has of some listed changes, record by record and in the order of the items, and the digest that
+// its plan would have.
+func (s *Service) readChanges(ctx context.Context, t *task, source *importplan.Source,
+	listed map[importplan.Key]*nodepb.ImportChange) (byRecord [][]*importplan.Change, plan string, _ error) {
+	keys := map[importplan.Key]bool{}
+	for key := range listed {
+		keys[key] = true
+	}
+	registered, err := s.standingsOf(ctx, t)
+	if err != nil {
+		return nil, "", err
+	}
+	changes, plan, err := importplan.ReadChanges(ctx, t.planPath(), source, t.current().Settings, registered, keys)
+	if err != nil {
+		return nil, "", err
+	}
 
 	for key, c := range changes {
-		c.Listed = listed[key]
+		c.Listed, c.Left = listed[key], cmp.Or(c.Left, listed[key].GetLeft())
 	}
 	all := slices.SortedFunc(maps.Values(changes), func(a, b *importplan.Change) int {
 		return cmp.Or(cmp.Compare(a.ID.Record, b.ID.Record), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
 	for i, c := range all {
 		if shown, err := registered.changedItem(c.Listed); err != nil {
-			return nil, false, err
+			return nil, "", err
 		} else if shown == nil {
 			c.Left = cmp.Or(c.Left, importplan.LeftUnseen)
 		}
@@ -212,5 +237,5 @@ func (s *Service) readChanges(ctx context.Context, t *task, source *importplan.S
 		}
 		byRecord[len(byRecord)-1] = append(byRecord[len(byRecord)-1], c)
 	}
-	return byRecord, false, nil
+	return byRecord, plan, nil
 }

@@ -57,7 +57,7 @@ type outcome struct {
 	Classified []string         `json:"classified,omitempty"` // numbers of the records that have an item or a file of a classified row
 
 	Changes *nodepb.ImportChangeCounts `json:"changes,omitempty"`
-	// NewChanges leaves out the values that an item has had before. A plan of an earlier release has none.
+	// NewChanges leaves out the values and files that an item has had before. A plan of an earlier release has none.
 	NewChanges *nodepb.ImportChangeCounts `json:"new_changes,omitempty"`
 
 	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet

@@ -318,6 +318,9 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 		for _, e := range d.metadata {
 			content = pack(content, e.Name, e.Value)
 		}
+		for _, path := range b.exportedOrder(d.row) {
+			content = pack(content, orderName, path)
+		}
 		if d.known.isLost() {
 			for _, e := range b.formerDescription(d) {
 				content = pack(content, formerPrefix+e.Name, b.withNUL(d.row, e))

@@ -44,6 +44,7 @@ func Describe(ctx context.Context, items []*Item) (*Description, error) {
 			}
 			listed[n].Files, sizes[f.Path] = append(listed[n].Files, f.Path), f.SizeBytes
 		}
+		slices.SortStableFunc(listed[n].Files, func(a, b string) int { return it.order[a] - it.order[b] })
 	}
 	d.CataloguePath = "存量导入目录.csv"
 	isTaken := func(f intake.File) bool { return strings.HasPrefix(f.Path, d.CataloguePath) }

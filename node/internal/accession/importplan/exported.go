@@ -4,6 +4,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"dengbei/node/internal/accession/importfolder"
 	"dengbei/registry/intake"
@@ -43,6 +44,26 @@ func (m *matcher) exportedPaths(r *row) (paths []string) {
 		paths = append(paths, path.Join(dir, name))
 	}
 	return paths
+}
+
+// orderName stands for an element's name before each stored path of [matcher.exportedOrder]. No heading has a NUL character.
+const orderName = "\x00\x00"
+
+// exportedOrder returns the files of a row in its order, if a page of a later record stands before one of an earlier record. Each
+// record has a folder, so their paths would give another order.
+func (m *matcher) exportedOrder(r *row) []string {
+	if !r.sheet.isExported() {
+		return nil
+	}
+	byRecord := func(a, b string) int {
+		recordA, _, _ := strings.Cut(a, "/")
+		recordB, _, _ := strings.Cut(b, "/")
+		return strings.Compare(recordA, recordB)
+	}
+	if slices.IsSortedFunc(r.sheet.Files[r.entry], byRecord) {
+		return nil
+	}
+	return m.exportedPaths(r)
 }
 
 // wantExported notes the files of a row. Rows come in ascending order.

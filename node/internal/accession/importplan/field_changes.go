@@ -87,7 +87,7 @@ func fieldChanges(v *itemlist.Versions, metadata []intake.Element) (changes []*n
 	return changes
 }
 
-// historyOf reports whether an element of an item was corrected, and whether it had some value before.
+// historyOf reports whether an element of an item was corrected, and whether it had some value before, also in an earlier version.
 func historyOf(v *itemlist.Versions, name, value string) (corrected, had bool) {
 	for _, r := range v.Now.Revisions() {
 		for _, c := range r.Changes {
@@ -96,7 +96,13 @@ func historyOf(v *itemlist.Versions, name, value string) (corrected, had bool) {
 			}
 		}
 	}
-	return corrected, had || corrected && joinedValue(elementsOf(v.First), name) == value
+	had = had || joinedValue(elementsOf(v.First), name) == value
+
+	if v.Former != nil && !had {
+		_, had = historyOf(v.Former, name, value)
+		had = had || joinedValue(elementsOf(v.Former.Now), name) == value
+	}
+	return corrected, had
 }
 
 // changeOf compares an item's description with some metadata.

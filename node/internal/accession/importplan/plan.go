@@ -43,6 +43,7 @@ type Item struct {
 	Files       []File // in the order of their paths
 
 	former    []intake.Element // of an item of a lost record; see [AsRelease05]
+	order     map[string]int   // of its files by their paths, if these do not give it
 	id, batch int64
 	line      int
 	unchecked int // its volume, if the pages of that may be shifted

@@ -5,6 +5,7 @@ import (
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
+	"database/sql"
 
 	"google.golang.org/protobuf/proto"
 
@@ -54,4 +55,57 @@ func (s RecordSeed) Open(p *nodepb.ImportProblem) *nodepb.ImportChange {
 		return nil
 	}
 	return c
+}
+
+// ReviseChanges lets revise edit each change that the seed of its record opens, in one transaction.
+func (p *Plan) ReviseChanges(seedOf func(record string) RecordSeed, revise func(Key, *nodepb.ImportChange)) error {
+	kind, err := kindNumber(KindChanged)
+	if err != nil {
+		return err
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return write(p.db, func(w *writer) error {
+		bodies := map[int64][]byte{}
+		const query = "SELECT p.id, p.body, i.key, i.record FROM problem p CROSS JOIN item i ON i.id = p.item WHERE p.kind = ? AND i.key IS NOT NULL"
+		err := each(w, query, []any{kind}, func(rows *sql.Rows) (err error) {
+			var id int64
+			var body, key []byte
+			var record string
+			if err := rows.Scan(&id, &body, &key, &record); err != nil {
+				return err
+			}
+			bodies[id], err = seedOf(record).revise(body, func(c *nodepb.ImportChange) { revise(Key(key), c) })
+			return err
+		})
+		if err != nil {
+			return err
+		}
+
+		for id, body := range bodies {
+			if err := w.exec("UPDATE problem SET body = ? WHERE id = ?", body, id); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// revise returns a stored problem after an edit of its change.
+func (s RecordSeed) revise(body []byte, edit func(*nodepb.ImportChange)) ([]byte, error) {
+	problem := &nodepb.ImportProblem{}
+	if err := proto.Unmarshal(body, problem); err != nil {
+		return nil, err
+	}
+	c := s.Open(problem)
+	if c == nil {
+		return body, nil
+	}
+
+	edit(c)
+	if err := s.seal(problem, c); err != nil {
+		return nil, err
+	}
+	return proto.Marshal(problem)
 }

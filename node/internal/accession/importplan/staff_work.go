@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/pagemerge"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
 )
@@ -58,38 +59,53 @@ const (
 	FilesConflict                    // both have changed the same page
 )
 
-// JudgeFiles compares the SHA-256 digests of the source's files, in reading order, with an item that staff have scanned. With
-// [FilesMerge] it returns those of the pages that the item should have.
-func JudgeFiles(v *itemlist.Versions, source []string) (_ FileVerdict, merged []string) {
-	given := digestsOf(item.InReadingOrder(v.SourceFiles, item.File.FullPath))
-	var present []string
-	for _, p := range v.Pages {
-		present = append(present, p.SHA256)
-	}
-	switch {
+// JudgeFiles compares the source's files with an item that staff have scanned.
+func JudgeFiles(v *itemlist.Versions, files []item.File) FileVerdict {
+	given, present, source := pagesOf(v.SourceFiles), digestsOf(v.Pages), pagesOf(files)
+	switch merged, outcome := pagemerge.Merge(given, present, source); {
 	case slices.Equal(source, given):
-		return FilesStay, nil
-	case slices.Equal(source, present):
-		return FilesAgree, nil
-	}
-
-	// This is how an officer settles a conflict: she gives the item the source's new pages herself.
-	added, removed := without(source, given), without(given, source)
-	hasAdded, hasRemoved := len(without(added, present)) == 0, len(without(removed, present)) == len(removed)
-	if len(added)+len(removed) > 0 && hasAdded && hasRemoved {
-		return FilesStay, nil
-	}
-
-	switch merged, ok := mergePages(given, present, source); {
-	case !ok:
-		return FilesConflict, nil
-	case slices.Equal(merged, present):
-		return FilesStay, nil
+		return FilesStay
+	case outcome != pagemerge.Clean, v.Undecided:
+		return FilesConflict
 	case slices.Equal(merged, source):
-		return FilesAgree, nil
-	default:
-		return FilesMerge, merged
+		return FilesAgree
+	case slices.Equal(merged, present):
+		return FilesStay
 	}
+	return FilesMerge
+}
+
+// GoesBack reports whether the source's files would bring back a page that an item has had before, or just the files that it has had.
+func GoesBack(v *itemlist.Versions, files []item.File) bool {
+	now := map[string]bool{}
+	for _, f := range slices.Concat(v.SourceFiles, v.Pages) {
+		now[f.SHA256] = true
+	}
+	isNew := map[string]bool{}
+	for _, f := range files {
+		isNew[f.SHA256] = !now[f.SHA256]
+	}
+	if slices.Equal(pagesOf(files), digestsOf(v.Pages)) { // only their names may change
+		return false
+	}
+
+	// An older source lacks the pages that were added since, whatever has become of the others.
+	samePaths := func(a, b item.File) bool { return a.Path == b.Path }
+	hasFewer := len(files) < len(v.SourceFiles)
+	for ; v != nil; v = v.Former {
+		for _, had := range v.Files {
+			hasOldPage := slices.ContainsFunc(had, func(f item.File) bool { return isNew[f.SHA256] })
+			if hasOldPage || slices.Equal(pagesOf(had), pagesOf(files)) || hasFewer && slices.EqualFunc(had, files, samePaths) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// pagesOf returns the SHA-256 digests of some files in reading order.
+func pagesOf(files []item.File) []string {
+	return digestsOf(item.InReadingOrder(files, item.File.FullPath))
 }
 
 func digestsOf(files []item.File) (digests []string) {
@@ -97,12 +113,4 @@ func digestsOf(files []item.File) (digests []string) {
 		digests = append(digests, f.SHA256)
 	}
 	return digests
-}
-
-func without(all, some []string) []string {
-	isAmong := map[string]bool{}
-	for _, s := range some {
-		isAmong[s] = true
-	}
-	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return isAmong[s] })
 }

@@ -187,6 +187,11 @@ func readContent(q querier, id int64, it *Item) error {
 				it.Files = append(it.Files, File{texts[0], size})
 			case first:
 				it.Code, it.Title = texts[0], texts[1]
+			case texts[0] == orderName:
+				if it.order == nil {
+					it.order = map[string]int{}
+				}
+				it.order[texts[1]] = len(it.order)
 			case strings.HasPrefix(texts[0], formerPrefix):
 				it.former = append(it.former, intake.Element{Name: texts[0][len(formerPrefix):], Value: texts[1]})
 			default:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/pagecount"
@@ -34,11 +33,17 @@ func (d *Pipeline) shortenedItems(ctx context.Context, id digest.Digest, sub *in
 	openNew := func(f item.File) (*payload.File, error) { return files.Open(f.FullPath()) }
 
 	for i, c := range items[:min(len(items), len(scans))] {
-		if !slices.Contains(scans[i].Metadata, item.Element{Name: itemlist.ScanModeElement, Value: itemlist.ScanReplaces}) {
+		row := itemlist.ReadScanRow(scans[i].Metadata)
+		if !row.Replaces() && row.Mode != itemlist.ScanReplacesPage && row.Mode != itemlist.ScanRemovesPage {
 			continue
 		}
-		x := fournature.ShortenedItem{
-			Item: c.ID.String(), Pages: countPages(c.Entry, scans[i].Files, openNew), Had: d.presentPages(ctx, c), Stated: c.StatedPages(),
+
+		x := fournature.ShortenedItem{Item: c.ID.String(), Had: d.pagesOf(ctx, c, c.Renditions.Present()...), Stated: c.StatedPages()}
+		if row.Mode != itemlist.ScanRemovesPage {
+			x.Pages = countPages(c.Entry, scans[i].Files, openNew)
+		}
+		if pages := c.Renditions.Pages(); 0 < row.Position && row.Position <= len(pages) {
+			x.Pages += x.Had - d.pagesOf(ctx, c, pages[row.Position-1].Alone())
 		}
 		if x.Pages < max(x.Had, x.Stated) {
 			all = append(all, x)
@@ -73,9 +78,9 @@ func (d *Pipeline) scannedItems(ctx context.Context, sub *intake.Submission) ([]
 	return items, err
 }
 
-// presentPages counts the pages that an item has. A file that is lost counts as one, since a scan is how it is replaced.
-func (d *Pipeline) presentPages(ctx context.Context, c *itemlist.Current) (pages int) {
-	for _, part := range c.Renditions.Present() {
+// pagesOf counts the pages in some parts of an item. A file that is lost counts as one, since a scan is how it is replaced.
+func (d *Pipeline) pagesOf(ctx context.Context, c *itemlist.Current, parts ...*itemlist.Entry) (pages int) {
+	for _, part := range parts {
 		if own, isShared := part.SharedPages(); isShared {
 			pages += own
 			continue

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,22 +21,30 @@ import (
 
 const cataloguePath = "新扫描件目录.csv"
 
-// describe returns the submission of a batch, and its catalogue, which has a row for each scan.
-func describe(ctx context.Context, b Batch, items []scannedItem) (*intake.Submission, []byte, error) {
+// describe returns the submission of a batch, and by their paths the files that the centre has written for it: the catalogue, which has
+// a row for each scan, and the note of a removal.
+func describe(ctx context.Context, b Batch, items []scannedItem) (_ *intake.Submission, written map[string][]byte, _ error) {
 	record := intake.Record{Title: fmt.Sprintf("%s 中 %d 件的新扫描件", b.Record, len(items)), Form: delivery.FormTable}
 	if len(items) == 1 {
-		record.Title = titleOf(b.Scans[0], items[0])
+		record.Title = b.titleOf(b.Scans[0], items[0])
+	}
+
+	written = map[string][]byte{}
+	write := func(name string, content []byte) intake.File {
+		written[name] = content
+		return intake.File{Path: name, SizeBytes: int64(len(content)), SHA256: digest.Of(content), SM3: digest.OfSM3(content)}
 	}
 
 	var rows []delivery.Item
 	for i, scan := range b.Scans {
+		if scan.removesPage() {
+			scan.Files = []intake.File{write(items[i].ID.String()+"删除说明.txt", removalNote(scan, items[i]))}
+		}
 		rows = append(rows, rowOf(scan, items[i], b))
-		record.Files = append(record.Files, items[i].files...)
+		record.Files = append(record.Files, scan.Files...)
 	}
 	catalogue, columns := delivery.WriteImported(cataloguePath, rows)
-	record.Files = append(record.Files, intake.File{
-		Path: cataloguePath, SizeBytes: int64(len(catalogue)), SHA256: digest.Of(catalogue), SM3: digest.OfSM3(catalogue),
-	})
+	record.Files = append(record.Files, write(cataloguePath, catalogue))
 	slices.SortFunc(record.Files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
 
 	original := items[0].Record
@@ -57,26 +66,51 @@ func describe(ctx context.Context, b Batch, items []scannedItem) (*intake.Submis
 	if err != nil {
 		return nil, nil, fmt.Errorf("read back the catalogue of new scans: %w", err)
 	}
-	isOfItemAlone := func(e intake.Element) bool { return e.Name == itemlist.MergedWithElement } // it may be long
+	isOfItemAlone := func(e intake.Element) bool { return e.Name == itemlist.ScanBaseElement } // it may be long
 	sub.Records[0].Metadata = slices.DeleteFunc(found.Metadata, isOfItemAlone)
 	recordinfo.MarkScans(sub, b.Record, b.ordinals(), b.By)
-	return sub, catalogue, nil
+	return sub, written, nil
 }
 
-func modeOf(scan Scan) string {
-	if scan.Replaces || scan.isComposed() {
+// removalNote is the file of a scan that has no page. It tells the registrar what she accepts.
+func removalNote(scan Scan, of scannedItem) []byte {
+	page := of.Renditions.Pages()[scan.Page.Position-1]
+	return fmt.Appendf(nil, "删除 %[1]s 的第 %[2]d 个文件：%[3]s\nFile %[2]d of %[1]s is removed: %[3]s\n", of.ID, page.Position, path.Base(page.Path))
+}
+
+func (b Batch) modeOf(scan Scan) string {
+	switch {
+	case scan.Page != nil:
+		return scan.Page.Mode
+	case scan.Replaces:
 		return itemlist.ScanReplaces
+	case b.FromSource:
+		return itemlist.ScanUpdates
 	}
 	return itemlist.ScanAdds
 }
 
-func titleOf(scan Scan, of scannedItem) string {
-	return fmt.Sprintf("%s 的%s件", of.ID, modeOf(scan))
+func (b Batch) titleOf(scan Scan, of scannedItem) string {
+	if scan.Page != nil {
+		return fmt.Sprintf("%s %s（第 %d 个文件）", of.ID, scan.Page.Mode, scan.Page.Position)
+	}
+	return fmt.Sprintf("%s 的%s件", of.ID, b.modeOf(scan))
+}
+
+// baseOf returns the values of [itemlist.ScanBaseElement], by which the scan is merged with other pages later.
+func (b Batch) baseOf(scan Scan, of scannedItem) []string {
+	switch {
+	case scan.Page != nil:
+		return itemlist.FormatScanBase(of.Renditions.Files())
+	case scan.Replaces && !b.FromSource:
+		return itemlist.FormatScanBase(item.InReadingOrder(of.SourceFiles(), item.File.FullPath))
+	}
+	return nil
 }
 
 // rowOf names the item by its ID, since its description may be corrected. Terms and labels are repeated for whoever has only this record.
 func rowOf(scan Scan, of scannedItem, b Batch) (row delivery.Item) {
-	for _, f := range of.files {
+	for _, f := range scan.Files {
 		row.Files = append(row.Files, f.Path)
 	}
 	add := func(name, value string) {
@@ -85,16 +119,18 @@ func rowOf(scan Scan, of scannedItem, b Batch) (row delivery.Item) {
 		}
 	}
 
-	add("题名", titleOf(scan, of))
+	add("题名", b.titleOf(scan, of))
 	add("扫描自", of.ID.String())
-	add(itemlist.ScanModeElement, modeOf(scan))
+	add(itemlist.ScanModeElement, b.modeOf(scan))
 	add(itemlist.ScanReasonElement, b.Reason)
-	switch {
-	case b.FromSource && scan.isComposed():
-		add(itemlist.ScanOriginElement, itemlist.ScanMerged)
-		add(itemlist.MergedWithElement, itemlist.FormatMergedWith(scan.Files, of.files))
-	case b.FromSource:
+	if b.FromSource {
 		add(itemlist.ScanOriginElement, itemlist.ScanFromSource)
+	}
+	if scan.Page != nil {
+		add(itemlist.ScanPositionElement, strconv.Itoa(scan.Page.Position))
+	}
+	for _, keys := range b.baseOf(scan, of) {
+		add(itemlist.ScanBaseElement, keys)
 	}
 	add("扫描次序", strconv.Itoa(of.earlier+1)) // so the same files can come again after a cancellation
 

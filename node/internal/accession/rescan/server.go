@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
@@ -88,4 +89,10 @@ func (r *dataReader) Read(p []byte) (int, error) {
 	n := copy(p, r.rest)
 	r.rest = r.rest[n:]
 	return n, nil
+}
+
+func parseDigests(sha256Hex, sm3Hex string) (sha256, sm3 digest.Digest, _ error) {
+	sha256, errSHA256 := digest.Parse(sha256Hex)
+	sm3, errSM3 := digest.Parse(digest.SM3.String() + ":" + sm3Hex)
+	return sha256, sm3, errors.Join(errSHA256, errSM3)
 }

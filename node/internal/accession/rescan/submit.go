@@ -2,7 +2,6 @@ package rescan
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/pagemerge"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/trust/keyring"
@@ -37,9 +37,9 @@ type Batch struct {
 	Reason string
 	By     identity.Subject
 	// FromSource says that it takes over changes in an import's source. It is not registered if an item gets another scan first, and
-	// neither is a batch with [Scan.Pages].
+	// neither is a batch with [Scan.Page].
 	FromSource bool
-	// Open is called at most once for each file. Without [Scan.Pages], that is in the byte order of the paths.
+	// Open is called at most once for each file, in the byte order of the paths.
 	Open func(path string) (io.ReadCloser, error)
 }
 
@@ -53,21 +53,17 @@ func (b Batch) ordinals() (ordinals []int) {
 // Scan is the new files of one item.
 type Scan struct {
 	Ordinal  int
-	Replaces bool
+	Replaces bool          // all files. A scan with [Batch.FromSource] that does not is merged with staff's changes
 	Files    []intake.File // with sizes and both digests
-	Follows  string        // with Pages or [Batch.FromSource]: ID of the item's newest scan in force when it was compared, if it had one
+	Follows  string        // with Page or [Batch.FromSource]: ID of the item's newest scan in force when it was compared, if it had one
 
-	// Pages, if there are any, make it a replacing scan of both the item's present files and Files. They are the SHA-256 digests in
-	// reading order. With [Batch.FromSource], Files are all that the source has.
-	Pages []string
+	Page *PageChange // if it changes only one
 }
 
 // dependsOnPresent reports whether the batch is only right for the files that its items have now.
 func (b Batch) dependsOnPresent() bool {
-	return b.FromSource || slices.ContainsFunc(b.Scans, Scan.isComposed)
+	return b.FromSource || slices.ContainsFunc(b.Scans, func(scan Scan) bool { return scan.Page != nil })
 }
-
-func (scan Scan) isComposed() bool { return len(scan.Pages) > 0 }
 
 // Refusal is an error that is due to an item or its files, and not to the node.
 type Refusal struct{ error }
@@ -82,10 +78,7 @@ var errRequest = Refusal{message.New("scan.request", "n", strconv.Itoa(maxFiles)
 // Submit puts a batch into the quarantine: all of it durably, or nothing. For one that waits there already, it only returns the ID.
 func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ error) {
 	b.Reason = strings.Join(strings.Fields(b.Reason), " ")
-	badCount := func(scan Scan) bool {
-		n := cmp.Or(len(scan.Pages), len(scan.Files))
-		return n == 0 || n > maxFiles
-	}
+	badCount := func(scan Scan) bool { return len(scan.Files) == 0 && !scan.removesPage() || len(scan.Files) > maxFiles }
 	if b.Reason == "" || utf8.RuneCountInString(b.Reason) > maxReasonRunes || slices.ContainsFunc(b.Scans, badCount) {
 		return id, errRequest
 	}
@@ -97,15 +90,8 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 	if err != nil {
 		return id, err
 	}
-	files := newComposer(ctx, s.c.Lists, b)
-	defer files.close()
-	for i := range items {
-		if items[i].files, err = files.compose(b.Scans[i], items[i].Current); err != nil {
-			return id, err
-		}
-	}
 
-	sub, catalogue, err := describe(ctx, b, items)
+	sub, written, err := describe(ctx, b, items)
 	if err != nil {
 		return id, err
 	}
@@ -122,10 +108,10 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 	}
 
 	id, err = s.c.Ingest.SubmitDerived(ctx, sub, func(path string) (io.ReadCloser, error) {
-		if path == cataloguePath {
-			return io.NopCloser(bytes.NewReader(catalogue)), nil
+		if content, isOwn := written[path]; isOwn {
+			return io.NopCloser(bytes.NewReader(content)), nil
 		}
-		return files.open(path)
+		return b.Open(path)
 	})
 	if _, waits := errors.AsType[*intake.ExistsError](err); waits {
 		return id, nil
@@ -138,8 +124,7 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 // scannedItem is an item that may get a scan.
 type scannedItem struct {
 	*itemlist.Current
-	earlier int           // scans that it has had, also those that have ended
-	files   []intake.File // of its new scan
+	earlier int // scans that it has had, also those that have ended
 }
 
 // itemsOf returns the items of a batch, in its order.
@@ -178,11 +163,11 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 			return nil, refuse(message.New("scan.inherited_secret", "item", id))
 		case b.dependsOnPresent() && b.Scans[i].Follows != lastScanOf(e):
 			return nil, Refusal{recordinfo.ErrOvertaken}
-		case changesNothing(b.Scans[i], e.Renditions):
+		case e.Merge == pagemerge.Clean && b.changesNothing(b.Scans[i], e.Renditions): // otherwise it confirms the pages
 			return nil, refuse(message.New("scan.same", "item", id))
 		}
-		if b.Scans[i].isComposed() {
-			if err := s.checkComposable(ctx, e); err != nil {
+		if change := b.Scans[i].Page; change != nil {
+			if err := s.checkPageChange(ctx, e, change); err != nil {
 				return nil, err
 			}
 		}
@@ -239,9 +224,15 @@ func (s *Service) pastOf(ctx context.Context, rec *registrypb.Record) (earlier m
 }
 
 // changesNothing reports a scan with the files that its item consists of, or ends with, as when a command is repeated.
-func changesNothing(scan Scan, all itemlist.Renditions) bool {
-	if scan.isComposed() {
-		return slices.Equal(scan.Pages, digestsOf(all.Pages()))
+func (b Batch) changesNothing(scan Scan, all itemlist.Renditions) bool {
+	switch {
+	case scan.Page != nil:
+		isSame := func(p itemlist.Page) bool {
+			return p.Position == scan.Page.Position && p.SHA256 == scan.Files[0].SHA256.Hex()
+		}
+		return scan.Page.Mode == itemlist.ScanReplacesPage && slices.ContainsFunc(all.Pages(), isSame)
+	case b.FromSource && !scan.Replaces: // its import has compared it with the source's last word
+		return false
 	}
 
 	parts := all.Present()

@@ -60,7 +60,7 @@ func (s *Service) isReviewedWhole(ctx context.Context, c *itemlist.Current, d *d
 	}
 
 	for _, part := range c.Renditions.Present() {
-		if part == c.Entry {
+		if part.ID == c.ID {
 			continue
 		}
 		seq := part.Record.GetSeq()

@@ -89,5 +89,5 @@ func isRendition(c *itemlist.Current) bool {
 // isOutdated reports a rendition that no reader gets any more.
 func isOutdated(c *itemlist.Current) bool {
 	replaced, _ := c.Replaced() // the counter waits for a scan that cannot be read
-	return c.Of != nil && (replaced || c.Of.Scan && !registry.ItemInForce(c.Of.Record, c.Of.Ordinal))
+	return c.Of != nil && (replaced || c.IsRemoval() || c.Of.Scan && !registry.ItemInForce(c.Of.Record, c.Of.Ordinal))
 }

@@ -139,7 +139,10 @@ func hasSamePages(was, now *itemlist.Current) bool {
 		}
 	}
 
-	areBack := was.Renditions[0].Replaced && !now.Renditions[0].Replaced
+	stillReplaced := now.Renditions[0].ReplacedFiles()
+	areBack := slices.ContainsFunc(was.Renditions[0].ReplacedFiles(), func(f item.File) bool {
+		return !slices.ContainsFunc(stillReplaced, func(other item.File) bool { return other.SHA256 == f.SHA256 })
+	})
 	return was.Unread == nil && !areBack && itemlist.SameContent(was.Item.Files, now.Item.Files)
 }
 

@@ -39,8 +39,7 @@ func (e *export) writeItem(ctx context.Context, c *itemlist.Current, opening str
 		if r.Entry != c.Entry && !r.Replaced {
 			c.Description.Metadata = append(c.Description.Metadata, item.Element{Name: "新扫描件", Value: r.ID.String()})
 		}
-		for i := 0; r.Replaced && i < len(r.Item.Files); i++ {
-			f := r.Item.Files[i]
+		for _, f := range r.ReplacedFiles() {
 			name := path.Join(names.OtherFolder, c.ID.Record, "已替换-"+c.ID.String(), "原-"+plain(path.Base(f.Path)))
 			if err := e.tree.copy(e.tree.paths.File(name), r.ID.String(), f, open); err != nil {
 				return err
@@ -52,7 +51,7 @@ func (e *export) writeItem(ctx context.Context, c *itemlist.Current, opening str
 			return err
 		}
 	}
-	return e.tree.item(c.ID, c.Description, opening, open)
+	return e.tree.item(c.ID, c.Description, c.Renditions.IsRearranged(), opening, open)
 }
 
 // findConversions notes the centre's sound conversions of a record's items, unless the transfer has them as records of their own.

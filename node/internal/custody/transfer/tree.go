@@ -104,7 +104,7 @@ func (t *tree) folder(name string) string {
 }
 
 // item writes an item's files and metadata. What gets no entry in the catalogue goes with its record.
-func (t *tree) item(id item.ID, it *item.Item, opening string, open opener) error {
+func (t *tree) item(id item.ID, it *item.Item, numbered bool, opening string, open opener) error {
 	if !isEntry(it) {
 		for _, f := range it.Files {
 			if err := t.accompanying(id.Record, f, open); err != nil {
@@ -124,8 +124,11 @@ func (t *tree) item(id item.ID, it *item.Item, opening string, open opener) erro
 	metadata.begin(names.MetadataElement)
 	metadata.add(t.describe(id, it, opening)...)
 	shared := sharedFolder(it.Files)
-	for _, f := range it.Files {
+	for i, f := range it.Files {
 		inside, segments := folder, strings.Split(strings.TrimPrefix(f.Path, shared), "/")
+		if numbered { // the names of its files do not give their order
+			segments = []string{fmt.Sprintf("p%04d_%s", i+1, path.Base(f.Path))}
+		}
 		for _, s := range segments[:len(segments)-1] {
 			inside = path.Join(inside, t.folder(s))
 		}

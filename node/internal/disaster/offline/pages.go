@@ -61,7 +61,7 @@ type itemView struct {
 	Code, Title, Date string
 	Destroyed         bool
 	NotDigitised      bool
-	Files             []link
+	Files             []fileLink
 
 	Term      string   // as it is now
 	Extension []string // in each language
@@ -73,6 +73,11 @@ type itemView struct {
 }
 
 type link struct{ Text, Href string }
+
+type fileLink struct {
+	link
+	Replaced bool // although other files of its item are not
+}
 
 func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error) {
 	fields := r.bag.Hidden.Fields
@@ -108,9 +113,10 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Disposed(), NotDigitised: c.Description.IsNotDigitised()}
 		describeScans(c, &row)
 		describeRestrictions(c, languages, &row)
+		replaced := c.ReplacedFiles()
 		for _, f := range it.Files {
 			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
-			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
+			row.Files = append(row.Files, fileLink{link{f.FullPath(), target.EscapedPath()}, !row.Replaced && slices.Contains(replaced, f)})
 		}
 		if v.tradeSecret = v.tradeSecret || !visibility.Exportable(visibility.Item{}.With(id.Ordinal, it)); !it.Accompanying {
 			v.Items = append(v.Items, row)

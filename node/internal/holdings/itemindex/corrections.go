@@ -115,7 +115,14 @@ func (w *writer) change(k key, edit func(*Row)) error {
 	if year, err := strconv.Atoi(e.item.Date[:min(len(e.item.Date), len(yearLayout))]); err == nil {
 		w.exec("INSERT OR IGNORE INTO date_year VALUES (?)", year)
 	}
-	return w.redescribe(&old, &e)
+	if err := w.redescribe(&old, &e); err != nil {
+		return err
+	}
+
+	if !slices.Equal(old.ReplacedFiles, e.ReplacedFiles) {
+		w.extractAgain(&e)
+	}
+	return w.err
 }
 
 // redescribe replaces the description of an item.

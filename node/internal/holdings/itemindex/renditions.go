@@ -36,6 +36,9 @@ type Standing struct {
 	Rendition bool      `json:"rendition,omitempty"`
 	Replaced  bool      `json:"replaced,omitempty"` // its own files are, or may be
 	Destroyed bool      `json:"destroyed,omitempty"`
+
+	// ReplacedFiles has the full paths of those that are, if others are not. Their text is not indexed.
+	ReplacedFiles []string `json:"replaced_files,omitempty"`
 }
 
 // joined is what an item has from its renditions. The text is in joined_text.
@@ -97,7 +100,7 @@ func (w *writer) touch(e *entry) {
 	if e.Of != nil {
 		w.unjoined[keyOf(e.Of.Record, e.Of.Ordinal)] = true
 	}
-	if e.Replaced || e.joined != nil {
+	if e.Replaced || len(e.ReplacedFiles) > 0 || e.joined != nil {
 		w.unjoined[e.key] = true
 	}
 }
@@ -141,7 +144,7 @@ func (w *writer) join(old *entry) error {
 
 	e, text := *old, ""
 	e.joined = nil
-	if len(parts) != 1 || parts[0].key != e.key {
+	if len(parts) != 1 || parts[0].key != e.key || len(e.ReplacedFiles) > 0 {
 		e.joined, text = w.joinParts(parts)
 	}
 	if e.joined == nil && old.joined == nil {
@@ -179,7 +182,8 @@ func (w *writer) joinParts(parts []entry) (*joined, string) {
 	var texts []string
 	for _, p := range parts {
 		if p.Scan || !p.Rendition {
-			j.Files = append(j.Files, p.item.Files...)
+			isReplaced := func(f item.File) bool { return slices.Contains(p.ReplacedFiles, f.FullPath()) }
+			j.Files = append(j.Files, slices.DeleteFunc(slices.Clone(p.item.Files), isReplaced)...)
 		}
 		if p.hasText {
 			j.HasText, texts = true, append(texts, w.text(&p))

@@ -26,6 +26,8 @@ type Extraction struct {
 	Files    []item.File
 	Failures int // of earlier attempts
 
+	ReplacedFiles []string // as in [Standing]
+
 	Text    string    // empty: the item has none
 	Partial bool      // something in its files was not read
 	RetryAt time.Time // if set, this attempt failed and the item stays pending
@@ -51,14 +53,14 @@ func (x *Index) Pending(ctx context.Context, now time.Time, limit int) ([]Extrac
 func extractions(ctx context.Context, tx *sql.Tx, query string, args ...any) (out []Extraction, _ error) {
 	type row struct {
 		Extraction
-		id   key
-		item item.Item
+		id     key
+		stored Row
 	}
 	rows, err := collect(ctx, tx, func(r *row) []any {
-		return []any{&r.id, &r.Failures, inJSON[item.Item]{&r.item}, &r.Scanned, &r.Waiting, &r.Unread, &r.File, &r.Preferred}
+		return []any{&r.id, &r.Failures, inJSON[Row]{&r.stored}, &r.Scanned, &r.Waiting, &r.Unread, &r.File, &r.Preferred}
 	}, query, args...)
 	for _, r := range rows {
-		r.Record, r.Ordinal, r.Files = r.id.seq(), r.id.ordinal(), r.item.Files
+		r.Record, r.Ordinal, r.Files, r.ReplacedFiles = r.id.seq(), r.id.ordinal(), r.stored.Files, r.stored.ReplacedFiles
 		out = append(out, r.Extraction)
 	}
 	return out, err
@@ -82,7 +84,7 @@ func (x *Index) PutText(ctx context.Context, done []Extraction) error {
 				if err := load.QueryRow(keyOf(d.Record, d.Ordinal)).Scan(e.fields()...); err != nil && !errors.Is(err, sql.ErrNoRows) {
 					return err
 				}
-				if e.pending && slices.Equal(e.item.Files, d.Files) {
+				if e.pending && slices.Equal(e.item.Files, d.Files) && slices.Equal(e.ReplacedFiles, d.ReplacedFiles) {
 					w.putText(&e, d)
 				}
 			}
@@ -141,6 +143,15 @@ func (w *writer) setText(e *entry, text string, partial bool) {
 		w.replaceTerms("text_terms", e.key, old, terms)
 	}
 	w.touch(e)
+}
+
+// extractAgain deletes an item's text, which may be that of a replaced page, and makes the item pending.
+func (w *writer) extractAgain(e *entry) {
+	w.setText(e, "", false)
+	w.count(e, -1)
+	e.pending = true
+	w.count(e, 1)
+	w.exec("INSERT INTO pending VALUES (?, 0, 0)", e.key)
 }
 
 // indexedLength returns how many bytes of text have at most [maxTextTerms] different pairs and runs.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"dengbei/node/internal/holdings/pagemerge"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
@@ -26,23 +27,48 @@ type Current struct {
 	// Unread says why a new scan is not among the renditions. It may replace the others, so no reader gets those meanwhile.
 	Unread error
 
+	// Merge says how well staff's scans fit the files that the source has given since. No reader gets an item that is undecided.
+	Merge pagemerge.Outcome
+
+	scans    itemScans // also those of earlier versions that it does without
 	siblings itemScans // of the item that this is a rendition of
 }
 
-// Replaced reports whether a new scan has taken the place of the files that this was registered with, or converted from. The error
-// says why that is not known.
+// Replaced reports whether new scans have taken the place of all files that this was registered with, or of any that it was converted
+// from. The error says why that is not known.
 func (c *Current) Replaced() (bool, error) {
-	return c.Renditions[0].Replaced || c.Of != nil && c.siblings.replace(c.Of.files), errors.Join(c.Unread, c.siblings.unread)
+	_, asRendition := c.siblings.replacedIn(c.Entry)
+	return c.Renditions[0].Replaced || asRendition, errors.Join(c.Unread, c.siblings.unread)
 }
 
-// Replacement returns the ID of the newest scan that has replaced these files, if [Current.Replaced] reports one.
+// ReplacedFiles returns those of its registered files that the item no longer consists of.
+func (c *Current) ReplacedFiles() []item.File {
+	if asRendition, _ := c.siblings.replacedIn(c.Entry); len(asRendition) > 0 {
+		return asRendition
+	}
+	return c.Renditions[0].ReplacedFiles()
+}
+
+// HasReplaced is [Current.Replaced] for any of the files.
+func (c *Current) HasReplaced() (bool, error) {
+	all, unread := c.Replaced()
+	return all || len(c.ReplacedFiles()) > 0, unread
+}
+
+// IsRemoval reports the scan that has only removed a page. Its file is no page.
+func (c *Current) IsRemoval() bool {
+	return c.Of != nil && c.Of.Scan && ReadScanRow(c.Item.Metadata).Mode == ScanRemovesPage
+}
+
+// Replacement returns the ID of the newest scan that may have replaced files, if [Current.HasReplaced] reports any.
 func (c *Current) Replacement() (scan item.ID) {
-	scans := c.siblings.read
-	if c.Renditions[0].Replaced {
-		scans = c.Renditions.Scans()
+	scans := c.Renditions.Scans()
+	if !c.Renditions[0].HasReplaced() && c.Of != nil { // only those after its own files count
+		scans = c.siblings.read
+		scans = scans[1+slices.IndexFunc(scans, func(r Rendition) bool { return r.Record.GetSeq() == c.Of.files }):]
 	}
 	for _, r := range scans {
-		if r.Replaces {
+		if r.TakesAway() {
 			scan = r.ID
 		}
 	}
@@ -75,7 +101,7 @@ func unlessBlocked(err error) error {
 
 // Before returns the item without the renditions that were registered from a position of the log on.
 func (c *Current) Before(seq uint64) *Current {
-	earlier := slices.DeleteFunc(slices.Clone(c.Renditions.Scans()), func(r Rendition) bool { return r.Record.GetSeq() >= seq })
+	earlier := slices.DeleteFunc(slices.Clone(c.scans.read), func(r Rendition) bool { return r.Record.GetSeq() >= seq })
 	before := newCurrent(c.Entry, itemScans{read: earlier, unread: c.Unread}, c.TermIsCode)
 	before.siblings = c.siblings
 	return before
@@ -134,21 +160,17 @@ func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals 
 			return nil, err
 		}
 
-		c := newCurrent(e, own[e.ID.Ordinal].passedTo(e.Item.Files), isCode)
+		c := newCurrent(e, own[e.ID.Ordinal], isCode)
 		if e.Of != nil {
-			c.siblings = siblings[e.Of.Record.GetSeq()][e.Of.Ordinal].passedTo(e.Of.itemFiles)
+			c.siblings = siblings[e.Of.Record.GetSeq()][e.Of.Ordinal]
 		}
 		return c, nil
 	}, errors.Join(errOriginal, err)
 }
 
 func newCurrent(e *Entry, scans itemScans, termIsCode bool) *Current {
-	c := &Current{Entry: e, TermIsCode: termIsCode, Renditions: append(Renditions{{Entry: e}}, scans.read...), Unread: scans.unread}
-	replaced := false
-	for i, r := range slices.Backward(c.Renditions) {
-		c.Renditions[i].Replaced, replaced = replaced, replaced || r.Replaces
-	}
-
+	c := &Current{Entry: e, TermIsCode: termIsCode, Unread: scans.unread, scans: scans}
+	c.Renditions, c.Merge = arrange(e, scans.read)
 	c.Description = c.describe()
 	return c
 }
@@ -170,11 +192,19 @@ func (c *Current) describe() *item.Item {
 	for _, r := range c.Renditions.Present() {
 		it.Files = append(it.Files, r.Item.Files...)
 	}
+	if c.Renditions.IsRearranged() {
+		it.Files = c.Renditions.Files()
+	}
 
-	aboutFiles := []string{item.SharedPagesElement, ReplacedPagesElement, LeavesElement, PageCheckElement, "计算机文件名", "计算机文件大小", "格式信息"}
+	var aboutFiles []string
+	if c.Renditions[0].HasReplaced() {
+		aboutFiles = []string{"计算机文件名", "计算机文件大小", "格式信息"}
+	}
+	if c.Renditions[0].Replaced {
+		aboutFiles = append(aboutFiles, item.SharedPagesElement, ReplacedPagesElement, LeavesElement, PageCheckElement)
+	}
 	it.Metadata = slices.DeleteFunc(slices.Clone(it.Metadata), func(e item.Element) bool {
-		return e == item.Element{Name: item.DigitisationElement, Value: item.NotDigitised} ||
-			c.Renditions[0].Replaced && slices.Contains(aboutFiles, e.Name)
+		return e == item.Element{Name: item.DigitisationElement, Value: item.NotDigitised} || slices.Contains(aboutFiles, e.Name)
 	})
 	return &it
 }

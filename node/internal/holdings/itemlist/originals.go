@@ -81,8 +81,8 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (all 
 func (l *Lists) readOriginal(ctx context.Context, original recordinfo.Original) (*originals, error) {
 	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}}
 	o.termCorrected, o.files = map[int]bool{}, map[int][]item.File{}
-	isConvertedScan := !o.Scans && o.Files != o.Record.GetSeq() // the item's files may have taken that scan's place
-	if !o.Scans && !o.ByUnit && !isConvertedScan && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
+	isScanned := o.Scans || o.Files != o.Record.GetSeq() || len(o.Record.GetScans()) > 0 // its files tell what is replaced
+	if !isScanned && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
 		return o, nil // the centre's conversion was registered with its item's fields
 	}
 

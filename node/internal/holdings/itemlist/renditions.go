@@ -1,6 +1,7 @@
 package itemlist
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strconv"
@@ -12,16 +13,44 @@ import (
 // Rendition is the registered files of an item, or a new scan of it. Its entry has the files, their record, and an ID of its own.
 type Rendition struct {
 	*Entry
-	Replaced bool // by a later scan
+	Replaced bool // in all its files
 
 	// Of a scan:
-	Replaces   bool // it takes the place of all earlier files, and else follows them
-	Reason     string
-	FromSource bool // see [ScanOriginElement]
-	Inherited  bool // it was made for an earlier version of the item
+	ScanRow
+	Inherited bool // it was made for an earlier version of the item
 
-	// MergedWith has the files of an import's source, if a take-over has merged these with staff's pages. Such a scan counts as staff's.
-	MergedWith []item.File
+	positions map[item.File]int // of the files that the item consists of; nil for an item without scans
+}
+
+// PositionOf returns the place of one of its files among the item's pages, from 1. It is 0 for any other, and in an item without scans.
+func (r Rendition) PositionOf(f item.File) int { return r.positions[f] }
+
+// ReplacedFiles returns those that the item no longer consists of.
+func (r Rendition) ReplacedFiles() []item.File {
+	if r.positions == nil || r.Mode == ScanRemovesPage {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.Item.Files), func(f item.File) bool { return r.positions[f] != 0 })
+}
+
+// HasReplaced reports whether there are any, or a scan has taken the place of an entry without files.
+func (r Rendition) HasReplaced() bool { return r.Replaced || len(r.ReplacedFiles()) > 0 }
+
+// lacksBase reports a scan of the whole item that a release up to 0.6 has registered.
+func (r Rendition) lacksBase() bool { return r.Replaces() && !r.FromSource && r.base == nil }
+
+// part returns its entry with only the files that the item consists of.
+func (r Rendition) part() *Entry {
+	if r.positions == nil || len(r.positions) == len(r.Item.Files) {
+		return r.Entry
+	}
+	return r.withFiles(slices.DeleteFunc(slices.Clone(r.Item.Files), func(f item.File) bool { return r.positions[f] == 0 }))
+}
+
+func (e Entry) withFiles(files []item.File) *Entry {
+	it := *e.Item
+	it.Files, e.Item = files, &it
+	return &e
 }
 
 // Renditions are those of one item, oldest first. The first is the registered one, even if that has no files.
@@ -30,12 +59,22 @@ type Renditions []Rendition
 // Scans returns all but the registered one.
 func (all Renditions) Scans() Renditions { return all[1:] }
 
-// Present returns what the item consists of, in reading order. There is always one.
+// Present returns what the item consists of, in the order of their first pages. There is always one. An entry has only its present files.
 func (all Renditions) Present() (parts []*Entry) {
-	for _, r := range all {
-		if !r.Replaced {
-			parts = append(parts, r.Entry)
+	if len(all) == 1 {
+		return []*Entry{all[0].Entry}
+	}
+	if len(all[0].Item.Files) == 0 && !all[0].Replaced {
+		parts = append(parts, all[0].Entry)
+	}
+
+	for _, p := range all.Pages() {
+		if !slices.Contains(parts, p.Part) {
+			parts = append(parts, p.Part)
 		}
+	}
+	if len(parts) == 0 {
+		return []*Entry{all[0].part()}
 	}
 	return parts
 }
@@ -43,17 +82,46 @@ func (all Renditions) Present() (parts []*Entry) {
 // Page is one of the files that an item consists of.
 type Page struct {
 	item.File
-	Part *Entry // whose record has it
+	Part     *Entry // whose record has it
+	Position int    // from 1
 }
+
+// Alone returns its part with no other file.
+func (p Page) Alone() *Entry { return p.Part.withFiles([]item.File{p.File}) }
 
 // Pages returns the present files in the order in which they are read.
 func (all Renditions) Pages() (pages []Page) {
-	for _, part := range all.Present() {
-		for _, f := range item.InReadingOrder(part.Item.Files, item.File.FullPath) {
-			pages = append(pages, Page{f, part})
+	for _, r := range all {
+		part := r.part()
+		for i, f := range inReadingOrder(part.Item.Files) {
+			pages = append(pages, Page{f, part, cmp.Or(r.positions[f], i+1)})
 		}
 	}
+	slices.SortFunc(pages, func(a, b Page) int { return a.Position - b.Position })
 	return pages
+}
+
+// Files returns those of [Renditions.Pages].
+func (all Renditions) Files() (files []item.File) {
+	for _, p := range all.Pages() {
+		files = append(files, p.File)
+	}
+	return files
+}
+
+// IsRearranged reports whether the pages are other than whole renditions, one after the other.
+func (all Renditions) IsRearranged() bool {
+	if len(all) == 1 {
+		return false
+	}
+
+	var inSequence []item.File
+	for _, r := range all {
+		if len(r.positions) > 0 {
+			inSequence = append(inSequence, inReadingOrder(r.Item.Files)...)
+		}
+	}
+	return !slices.Equal(inSequence, all.Files())
 }
 
 // PageFormat is a kind of file in which an item's pages may have been delivered once more. A reader is shown the lowest.

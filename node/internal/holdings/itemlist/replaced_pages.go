@@ -60,19 +60,19 @@ func (p replacedPages) addTo(shared Sharing, first map[string]Holder) {
 func MarkReplacedPages(items []*Current) {
 	replaced := replacedPages{}
 	for _, c := range items {
-		if h := holderOf(c.ID.Ordinal, c.Item); c.Renditions[0].Replaced && h.Last != 0 {
-			replaced.add(c.Item.Files, fmt.Sprintf("%d-%d", h.First, h.Last))
-		} else if c.Renditions[0].Replaced {
-			replaced.add(c.Item.Files, item.UnknownPages)
+		pages := item.UnknownPages
+		if h := holderOf(c.ID.Ordinal, c.Item); h.Last != 0 {
+			pages = fmt.Sprintf("%d-%d", h.First, h.Last)
 		}
+		replaced.add(c.Renditions[0].ReplacedFiles(), pages)
 	}
 
 	for _, c := range items {
 		var ranges []string
-		for _, f := range c.Item.Files {
+		for _, f := range c.Renditions[0].part().Item.Files {
 			ranges = append(ranges, replaced[f.FullPath()]...)
 		}
-		if len(ranges) > 0 && !c.Renditions[0].Replaced {
+		if len(ranges) > 0 {
 			mark := item.Element{Name: ReplacedPagesElement, Value: strings.Join(slices.Compact(ranges), "、")}
 			c.Description.Metadata = append(slices.Clone(c.Description.Metadata), mark)
 		}

@@ -8,32 +8,17 @@ import (
 
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
 // A new scan of an item is an item of another record. The registry links the two: the n-th item of a record with ScanOf belongs to the
 // item with the n-th of those ordinals.
 
-// Elements of a scan's metadata, and the values of [ScanModeElement].
-const (
-	ScanModeElement   = "扫描方式"
-	ScanReasonElement = "扫描原因"
-	ScanReplaces      = "重新扫描"
-	ScanAdds          = "补充扫描"
-)
-
-// A scan with this element and value has taken over a change in an import's source.
-const ScanOriginElement, ScanFromSource = "扫描来源", "导入来源的改动"
-
-// ScanMerged is the [ScanOriginElement] of a scan that has both such a change and pages by staff.
-const ScanMerged = "导入来源的改动与经办人的扫描页合并"
-
 // itemScans are those of one item, oldest first.
 type itemScans struct {
 	read   Renditions
 	unread error
-
-	passedOver []uint64 // positions of the records of earlier versions' scans that this version does without
 }
 
 // scans returns by ordinal the scans in force of some items of a record, or of all. It reads nothing for items that have none.
@@ -63,45 +48,60 @@ func (l *Lists) scans(ctx context.Context, rec *registrypb.Record, ordinals ...i
 		for i, place := range places {
 			ordinal := scanned[place-1]
 			scans := all[ordinal]
+			var scan Rendition
 			if err == nil {
-				scan := scanOf(found[i])
-				scan.Inherited = !x.Own
+				scan = Rendition{Entry: found[i], ScanRow: ReadScanRow(found[i].Item.Metadata), Inherited: !x.Own}
+				if scan.Inherited && scan.lacksBase() {
+					scan.base = l.registeredKeys(ctx, holder, place)
+				}
 				scans.read = append(scans.read, scan)
 			}
-			if err != nil || scanOf(found[i]).Replaces { // which also replaces an unread one
+			if err != nil || scan.Replaces() { // which also replaces an unread one
 				scans.unread = err
 			}
 			all[ordinal] = scans
 		}
 	}
-	return all, lineage.Err()
+	return all, errors.Join(lineage.Err(), ctx.Err())
 }
 
-func scanOf(e *Entry) Rendition {
-	scan := Rendition{Entry: e}
-	for _, x := range e.Item.Metadata {
-		switch x.Name {
-		case ScanModeElement:
-			scan.Replaces = x.Value == ScanReplaces
-		case ScanReasonElement:
-			scan.Reason = x.Value
-		case ScanOriginElement:
-			scan.FromSource = x.Value == ScanFromSource
-		case MergedWithElement:
-			scan.MergedWith = parseMergedWith(x.Value, e.Item.Files)
-		}
+// registeredKeys returns those of the version that a scan was made for. If its list is gone there are none, and the scan then hides
+// all files of a later version.
+func (l *Lists) registeredKeys(ctx context.Context, scans *registrypb.Record, place int) []string {
+	x := scans.GetScanOf()
+	rec, err := l.ledger.State().BehindBlock(x.GetSeq())
+	if err != nil {
+		return nil
 	}
-	return scan
+	found, err := l.find(ctx, rec, int(x.GetOrdinals()[place-1]))
+	if err != nil {
+		return nil
+	}
+	return keysOf(inReadingOrder(found[0].Item.Files))
 }
 
-// replace reports whether one of the scans takes the place of the files of the record at a position.
-func (s itemScans) replace(files uint64) bool {
-	// A remainder keeps the place of its scans, although its own position is later.
-	if at := slices.IndexFunc(s.read, func(r Rendition) bool { return r.Record.GetSeq() == files }); at >= 0 {
-		return slices.ContainsFunc(s.read[at+1:], func(r Rendition) bool { return r.Replaces })
+// replacedIn returns the files of a scan or a conversion that its item no longer consists of, and whether these are all.
+func (s itemScans) replacedIn(e *Entry) (files []item.File, all bool) {
+	if len(s.read) == 0 {
+		return nil, false
 	}
-	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > files }
-	return slices.Contains(s.passedOver, files) || slices.ContainsFunc(s.read, replaces)
+
+	hasFiles := func(r Rendition) bool { return r.Record.GetSeq() == e.Of.files }
+	renditions, _ := arrange(&Entry{Item: &item.Item{Files: e.Of.itemFiles}, Record: e.Of.Record}, s.read)
+	switch at := slices.IndexFunc(renditions, hasFiles); {
+	case at >= 0 && e.Of.Scan:
+		return renditions[at].ReplacedFiles(), renditions[at].Replaced
+	case at >= 0: // nobody knows which files of a conversion have a replaced page
+		all = renditions[at].HasReplaced()
+	default:
+		replaces := func(r Rendition) bool { return r.Replaces() && r.Record.GetSeq() > e.Of.files }
+		all = slices.ContainsFunc(s.read, hasFiles) || slices.ContainsFunc(s.read, replaces)
+	}
+
+	if !all {
+		return nil, false
+	}
+	return e.Item.Files, true
 }
 
 // MayHaveReplacedFiles reports, without reading a list, whether [Current.Replaced] may hold for one of a record's items.
@@ -120,10 +120,10 @@ func (l *Lists) ReplacedFiles(ctx context.Context, rec *registrypb.Record) (map[
 
 	files := map[string]bool{}
 	err := l.EachCurrent(ctx, rec, func(c *Current) error {
-		replaced, _ := c.Replaced() // an unread scan says nothing about the other items
+		replaced := c.ReplacedFiles() // an unread scan says nothing about the other items
 		for _, f := range c.Item.Files {
 			if forOthers, isShared := files[f.FullPath()]; !isShared || forOthers {
-				files[f.FullPath()] = replaced
+				files[f.FullPath()] = slices.Contains(replaced, f)
 			}
 		}
 		return nil

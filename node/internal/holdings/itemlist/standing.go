@@ -51,15 +51,22 @@ func (l *Lists) Now(ctx context.Context, rec *registrypb.Record, ordinal int) (N
 		return now, ctx.Err()
 	}
 	c := found[0]
-	replaced, unread := c.Replaced()
-	if now.unread = unread; !replaced || c.Renditions[0].Replaced {
-		now.files = c.Description.Files
-	}
+	_, now.unread = c.Replaced()
+	now.files = c.presentFiles()
 	change, changed, err := l.scanChange(c)
 	if changed {
 		now.Standing = append(now.Standing, change)
 	}
 	return now, err
+}
+
+// presentFiles returns those that an item consists of, or those of a scan or a conversion that still count.
+func (c *Current) presentFiles() []item.File {
+	replaced, _ := c.siblings.replacedIn(c.Entry)
+	if len(replaced) == 0 || c.Renditions[0].Replaced {
+		return c.Description.Files
+	}
+	return slices.DeleteFunc(slices.Clone(c.Description.Files), func(f item.File) bool { return slices.Contains(replaced, f) })
 }
 
 // throughVersions returns the standing of an item that has later versions, and whether one of them has other files.
@@ -80,7 +87,7 @@ func throughVersions(own recordinfo.Standing, later []registry.Version, newest r
 
 // scanChange returns what new scans have done to an item, if anything.
 func (l *Lists) scanChange(c *Current) (_ recordinfo.Change, changed bool, _ error) {
-	if replaced, _ := c.Replaced(); replaced {
+	if replaced, _ := c.HasReplaced(); replaced {
 		id := c.Replacement()
 		rec, err := l.ledger.State().RecordByNumber(id.Record)
 		return recordinfo.Change{Reason: recordinfo.Rescanned, AtMillis: rec.GetRegisteredAtMillis(), Detail: id.String()}, true, err
@@ -129,12 +136,12 @@ func (l *Lists) FileStandings(ctx context.Context, rec *registrypb.Record) (map[
 			return nil
 		}
 		change, _, err := l.scanChange(c)
-		standing := recordinfo.ItemStanding(rec, c.ID.Ordinal)
+		standing, present := recordinfo.ItemStanding(rec, c.ID.Ordinal), c.presentFiles()
 
 		for _, f := range c.Item.Files {
 			x := FileStanding{c.ID, standing.Decisive()}
-			isAgain := c.Renditions[0].Replaced && slices.ContainsFunc(c.Description.Files, func(now item.File) bool { return now.SHA256 == f.SHA256 })
-			if standing.InForce() && change.Reason == recordinfo.Rescanned && !isAgain {
+			isPresent := slices.ContainsFunc(present, func(now item.File) bool { return now.SHA256 == f.SHA256 })
+			if standing.InForce() && change.Reason == recordinfo.Rescanned && !isPresent {
 				x.Ended = change
 			}
 			if other, known := all[f.SHA256]; !known || other.Ended.Reason != recordinfo.InForce {

@@ -154,7 +154,12 @@ func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit
 		row.Files, row.Restricted = c.Item.Files, row.Restricted || !public
 
 		replaced, unknown := c.Replaced()
-		row.Standing = itemindex.Standing{Rendition: c.IsRendition(), Replaced: replaced || unknown != nil, Destroyed: c.Destroyed()}
+		row.Standing = itemindex.Standing{Rendition: c.IsRendition(), Replaced: replaced || unknown != nil || c.IsRemoval(), Destroyed: c.Destroyed()}
+		if !replaced {
+			for _, f := range c.ReplacedFiles() {
+				row.ReplacedFiles = append(row.ReplacedFiles, f.FullPath())
+			}
+		}
 		if c.Of != nil {
 			row.Of, row.Scan = &itemindex.Position{Record: c.Of.Record.GetSeq(), Ordinal: c.Of.Ordinal}, c.Of.Scan
 			row.Rendition = row.Rendition || replaced && len(c.Renditions.Scans()) == 0 // replaced pages never become an item

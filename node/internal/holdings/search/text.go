@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -156,6 +157,7 @@ func (r *recordFiles) text(ctx context.Context, e *itemindex.Extraction) error {
 			return errRead
 		case err != nil && !isFinal(err) && e.Failures+1 < textAttempts:
 			return err
+		case slices.Contains(e.ReplacedFiles, e.Files[i].FullPath()): // it is only searched for marks
 		case err == nil && all.Len() < render.MaxTextBytes:
 			all.WriteString(text.Text + "\n")
 		}
