@@ -138,3 +138,19 @@ func TestACancelledVersionIsDestroyedWithItsItemAndTakesNone(t *testing.T) {
 	f.amend("B")
 	f.wantItems(untouchedB, untouchedC)
 }
+
+func TestABlockCrossesACancelledAmendment(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for _, named := range []int{0, 1, 2} {
+		f := newUnitFolder(t)
+		cancelled := f.amend()
+		f.cancelRecord(cancelled)
+		versions := []string{servicetest.ItemID(f.first, 1), servicetest.ItemID(cancelled, 1), servicetest.ItemID(f.amend(), 1)}
+
+		must(t, f.purgingOf(versions[named]).block(1))
+		for _, id := range versions {
+			wantEqual(t, id+" is blocked with "+versions[named], f.isBlocked(id), true)
+		}
+	}
+}

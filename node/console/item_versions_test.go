@@ -28,3 +28,16 @@ func TestASupersededRecordWithItemsLeadsToTheAmendmentOfItsLastVersion(t *testin
 		}
 	}
 }
+
+func TestAnAppraisalSaysWhichItemsGoAsOtherVersions(t *testing.T) {
+	const earlier, later = "330000-2026-000008-3-0001", "330000-2026-000009-1-0001"
+	n := newFakeNode(identity.Registrar)
+	n.replies["Disposals/Show"] = &nodepb.Disposal{Id: "ab", State: "prepared", Items: []*nodepb.DisposedRecord{
+		{Number: earlier, Title: "章程", Code: "J1-1", Files: 1, VersionOf: later}, {Number: later, Title: "章程", Code: "J1-1", Files: 1},
+	}}
+
+	page := n.serve(httptest.NewRequest(http.MethodGet, "/disposals/show?id=ab", nil)).Body.String()
+	if strings.Count(page, later+" 的其他版本")+strings.Count(page, "Another version of "+later) != 1 {
+		t.Errorf("want one item marked as another version:\n%s", page)
+	}
+}
