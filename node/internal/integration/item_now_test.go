@@ -156,6 +156,29 @@ func TestRemindersLeaveOutWhatAHoldKeeps(t *testing.T) {
 	wantReminded("once one of them is free", 1)
 }
 
+func TestNoTaskAsksForADestructionThatAHoldStops(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for _, whole := range []bool{false, true} {
+		f := newUnitFolder(t)
+		a, named := f.idOf("A"), f.idOf("A")
+		if whole {
+			named = f.first.GetNumber()
+		}
+		tasks := func() int {
+			due, err := f.Preservation.DueDisposals(time.Now().Add(time.Minute), time.Time{})
+			must(t, err)
+			return len(due)
+		}
+
+		must(t, errorOf(f.Decide(appraisal.Destroy, named)))
+		f.hold(a)
+		wantEqual(t, "the tasks under the hold", tasks(), 0)
+		must(t, f.lift(a))
+		wantEqual(t, "the tasks after it", tasks(), 1)
+	}
+}
+
 func TestRemindersCountTheItemsOfASupersededRecord(t *testing.T) {
 	t.Parallel()
 	f := newUnitFolder(t)

@@ -715,7 +715,7 @@ func (s *Service) DueDisposals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "appraisal", Subject: short, Count: countAppraised(d.GetAppraisal()),
 				SinceMillis: v.GetPreparedAtMillis()},
 				message.New("due.appraisal", "name", v.GetPreparedBy())))
-		case v.GetState() == DisposalApproved && v.GetReleasableAtMillis() <= now.UnixMilli():
+		case v.GetState() == DisposalApproved && v.GetReleasableAtMillis() <= now.UnixMilli() && !s.holdsAllOf(d.GetAppraisal()):
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "disposal", Subject: short,
 				Count:       v.GetDestroy() - v.GetDestroyed() + v.GetDestroyItems() - v.GetDestroyedItems(),
 				SinceMillis: v.GetReleasableAtMillis()},

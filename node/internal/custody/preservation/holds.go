@@ -272,3 +272,25 @@ func (s *Service) isHeldIn(a *registrypb.Appraisal, rec *registrypb.Record, ordi
 		return slices.ContainsFunc(leading, func(r *registrypb.Record) bool { return r.GetSeq() == x.GetSeq() && s.isHeld(r, x.GetOrdinals()...) })
 	})
 }
+
+// holdsAllOf reports whether holds stop all that an appraisal has left to destroy. It is false if that cannot be read.
+func (s *Service) holdsAllOf(a *registrypb.Appraisal) bool {
+	free, held, err := s.itemsToRelease(a)
+	if err != nil || len(free) > 0 {
+		return false
+	}
+
+	for _, x := range a.GetRecords() {
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		switch {
+		case err != nil:
+			return false
+		case x.GetKeepUntilMillis() != 0 || rec.GetDestroyedAtMillis() != 0:
+		case s.isHeldIn(a, rec):
+			held++
+		default:
+			return false
+		}
+	}
+	return held > 0
+}
