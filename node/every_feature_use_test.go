@@ -73,7 +73,7 @@ func newUsedCentre(t *testing.T) *usedCentre {
 	for _, step := range []func(){
 		c.agreeOnCopies, c.enterUnits, c.changeSettings, c.limitAccounts,
 		c.submitScans, c.submitAndAmend, c.submitSeries, c.transferAndOpen, c.importHoldings, c.correctItem, c.holdAndBlock, c.limitOCR, c.purgeAndDispose,
-		c.requestAccess, c.supervise, c.leaveWorkInHand, c.guardAndAppoint, c.drillAndWriteOffline, c.seedAndPause,
+		c.purgeItem, c.requestAccess, c.supervise, c.leaveWorkInHand, c.guardAndAppoint, c.drillAndWriteOffline, c.seedAndPause,
 	} {
 		step()
 	}
@@ -511,6 +511,33 @@ func (c *usedCentre) purgeAndDispose() {
 		p, _ := registrar.Purges.Show(ctx, &nodepb.ShowPurgeRequest{Number: secret})
 		return d.GetState() == "done" && p.GetState() == "done"
 	})
+}
+
+func (c *usedCentre) purgeItem() {
+	ctx, registrar := c.t.Context(), c.people["registrar"]
+	number := c.accept(c.submit(intake.Record{Title: "夹带密件", Form: "table"}, map[string]string{
+		"目录.csv": "档号,题名,责任者,日期,保管期限\nE,布防方案,某甲,20010305,永久\nF,同卷通知,某乙,20010305,永久\n", "E.txt": "五", "F.txt": "六",
+	}))
+	c.noteRecord(number)
+	c.awaitFileLists()
+
+	classified := []string{firstItem(number)}
+	var purge *nodepb.RecordPurge
+	c.retry("the block", func() (err error) {
+		if _, err = registrar.Items.Show(ctx, &nodepb.ShowItemRequest{Id: classified[0]}); err == nil {
+			purge, err = registrar.Purges.Block(ctx, &nodepb.BlockRecordRequest{Number: number, Reason: "涉密", Items: classified})
+		}
+		return err
+	})
+	c.do(c.people["deputy"].Purges.Approve(ctx, &nodepb.ApprovePurgeRequest{Number: number, Id: purge.GetId(), Items: classified}))
+	await(c.t, "the end of the item's purge", func() bool {
+		purge, _ = registrar.Purges.Show(ctx, &nodepb.ShowPurgeRequest{Number: number})
+		return purge.GetState() == "done"
+	})
+
+	c.noteRecord(purge.GetRemainders()[0])
+	c.note("Items.id", item.ID{Record: number, Ordinal: 2}.String())
+	c.note("text", "布防方案", "同卷通知")
 }
 
 // awaitFileLists waits until the catalogue has the files of every record.

@@ -52,6 +52,7 @@ func (p *purging) oneItem(t *testing.T) {
 			_, err := p.owner.Registrar.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: other})
 			return err
 		})
+		must(t, p.atOwner(ctx, nil, "item", "proof", other, "-o", filepath.Join(t.TempDir(), "proof")))
 		must(t, p.atOwner(ctx, nil, "item", "get", other, "--target", t.TempDir()))
 		if err := p.atOwner(ctx, nil, "item", "show", classified); err == nil {
 			t.Error("the classified item is shown")

@@ -234,6 +234,26 @@ func TestAPurgeWaitsForTheOtherItems(t *testing.T) {
 	p.wantStored(false, "三号高地", "周一开会")
 }
 
+func TestARemainderThatTheRegistryHasLostIsSubmittedAgain(t *testing.T) {
+	t.Parallel()
+	c, rec := newCorrectable(t, threeItems())
+	p := purging{c.Centre, t, rec}
+	must(t, p.block(1), p.approve(false, 1))
+	id := p.submitRemainders()[0].ID
+	for _, phase := range []intake.Phase{intake.Inspected, intake.Accepted, intake.Snapshotted, intake.Registered} {
+		must(t, c.Pipeline.SetState(id, func(s *intake.State) error {
+			s.Phase, s.Snapshot, s.Numbers = phase, &intake.Snapshot{}, []string{rec.GetNumber()}
+			return nil
+		}))
+	}
+	if v := p.order(); v.GetPurgedAtMillis() != 0 {
+		t.Fatalf("the purge is %v, although the registry has no remainder", v)
+	}
+
+	p.finish()
+	p.wantTitles("-", "会议通知", "值班记录")
+}
+
 func TestAnItemThatIsNamedLaterLeavesTheRemainder(t *testing.T) {
 	t.Parallel()
 	c, rec := newCorrectable(t, threeItems())

@@ -52,9 +52,9 @@ It takes an approved access request (利用申请) for the item or its record: "
 		if err := recipient.CheckTarget(target); err != nil {
 			return err
 		}
-		req.Ids = args
-		if req.GetUse() == "" {
-			x, err := show(ctx, c, args[0])
+		x, err := show(ctx, c, args[0])
+		id := presentID(a, x, args[0])
+		if req.Ids = []string{id}; req.GetUse() == "" { // under a request, the node says what is wrong
 			if err != nil {
 				return err
 			}
@@ -62,8 +62,8 @@ It takes an approved access request (利用申请) for the item or its record: "
 				return fmt.Errorf("no approved request of yours covers item %s: make one with `dengbei use request %[1]s --purpose TEXT`: %w", args[0], rpc.ErrDenied)
 			}
 		}
-		w := &folder{ctx: ctx, got: gotView{ID: args[0], Target: target}}
-		err := cli.NewDirectory(target, func(dir string) error { return w.receive(c, req, dir) })
+		w := &folder{ctx: ctx, got: gotView{ID: id, Target: target}}
+		err = cli.NewDirectory(target, func(dir string) error { return w.receive(c, req, dir) })
 		if req.GetUse() == "" && req.GetReason() == "" && (errors.Is(err, rpc.ErrDenied) || rpc.Reason(err) == "REVIEW") {
 			return fmt.Errorf("account %s has no approved request for item %s (for another officer's, give --as or --use): %w", c.Subject.Account, args[0], err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -191,6 +192,16 @@ func whenListed[T any](ctx context.Context, call func() (T, error)) (reply T, er
 
 func show(ctx context.Context, c *rpc.Client, id string) (*nodepb.Item, error) {
 	return whenListed(ctx, func() (*nodepb.Item, error) { return c.Items.Show(ctx, &nodepb.ShowItemRequest{Id: id}) })
+}
+
+// presentID returns the ID that was asked for, unless the node has shown a later version in its place, as it does for the other items
+// of a purged record. x may be nil.
+func presentID(a *cli.App, x *nodepb.Item, asked string) string {
+	if !slices.Contains(x.GetEarlierVersions(), asked) {
+		return asked
+	}
+	a.Note("item %s is now registered as %s", asked, term.Safe(x.GetId()))
+	return x.GetId()
 }
 
 func showCommand(a *cli.App) *cobra.Command {

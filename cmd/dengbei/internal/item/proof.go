@@ -44,7 +44,8 @@ Whoever has the item's files in DIR checks it with
 			return term.Usage(message.New("usage.as_registered_page"))
 		}
 
-		id := args[0]
+		x, _ := c.Items.Show(ctx, &nodepb.ShowItemRequest{Id: args[0]}) // the request for its proof says what is wrong
+		id := presentID(a, x, args[0])
 		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) {
 			return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id, AsRegistered: asRegistered, WithCorrection: !asRegistered})
 		})

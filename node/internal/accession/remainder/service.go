@@ -21,6 +21,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -77,10 +78,44 @@ func (s *Service) Submit(ctx context.Context, p *registrypb.Purge) error {
 		return err
 	}
 
+	// This replica may not know yet of an item that was named, or of the last remainder.
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return err
+	}
+	if p, err = state.Purge(rec.GetSeq()); err != nil || !registry.KeepsWork(p) {
+		return err
+	}
+	if rec, err = state.BehindBlock(rec.GetSeq()); err != nil {
+		return err
+	}
+
 	d, _, err := s.draftOf(ctx, rec, p)
 	if err != nil || len(d.items) == 0 {
 		return err
 	}
+	if err := s.eraseForgotten(d.sub); err != nil {
+		return err
+	}
+	return s.copy(ctx, rec, d)
+}
+
+// eraseForgotten makes room for a remainder whose registration a recovery of the network has lost.
+func (s *Service) eraseForgotten(sub *intake.Submission) error {
+	id, err := intake.ID(sub)
+	if err != nil {
+		return err
+	}
+	if known, _ := s.c.Quarantine.Summary(id); known.Phase != intake.Registered {
+		return nil
+	}
+	if _, err := s.c.Ledger.State().Outcome(s.c.Node.Centre, id.Bytes()); !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	return s.c.Quarantine.Erase(id)
+}
+
+// copy puts a draft into the quarantine, which checks each file against its registered digests.
+func (s *Service) copy(ctx context.Context, rec *registrypb.Record, d *draft) error {
 	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
 	if err != nil {
 		return err
