@@ -240,9 +240,10 @@ func TestARemainderThatTheRegistryHasLostIsSubmittedAgain(t *testing.T) {
 	p := purging{c.Centre, t, rec}
 	must(t, p.block(1), p.approve(false, 1))
 	id := p.submitRemainders()[0].ID
-	for _, phase := range []intake.Phase{intake.Inspected, intake.Accepted, intake.Snapshotted, intake.Registered} {
+	must(t, c.Pipeline.Inspect(t.Context(), id))
+	for _, phase := range []intake.Phase{intake.Snapshotted, intake.Registered} {
 		must(t, c.Pipeline.SetState(id, func(s *intake.State) error {
-			s.Phase, s.Snapshot, s.Numbers = phase, &intake.Snapshot{}, []string{rec.GetNumber()}
+			s.Phase, s.Snapshot, s.Numbers = phase, &intake.Snapshot{Repository: rec.GetRepository(), Snapshot: rec.GetSnapshot()}, []string{rec.GetNumber()}
 			return nil
 		}))
 	}
