@@ -43,9 +43,9 @@ func those[M proto.Message](test func(M) bool) func(proto.Message) bool {
 
 // knownDifferences are real, and docs/known-faults.md or docs/limits.md names them.
 func knownDifferences() []allowance {
-	// A catalogue that is filled again cannot read the files of the blocked, the purged and the destroyed record, nor the size of the
-	// first two. It says that it has not looked through them.
-	const closedRecords, plainText = 3, "x-fmt/111"
+	// A catalogue that is filled again cannot read the files of the blocked, the two purged and the destroyed record, nor the size of
+	// the first three. It says that it has not looked through them.
+	const closedRecords, plainText = 4, "x-fmt/111"
 
 	return []allowance{
 		{names: "SearchedCentre.failure"},

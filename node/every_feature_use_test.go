@@ -515,10 +515,7 @@ func (c *usedCentre) purgeAndDispose() {
 
 func (c *usedCentre) purgeItem() {
 	ctx, registrar := c.t.Context(), c.people["registrar"]
-	number := c.accept(c.submit(intake.Record{Title: "夹带密件", Form: "table"}, map[string]string{
-		"目录.csv": "档号,题名,责任者,日期,保管期限\nE,布防方案,某甲,20010305,永久\nF,同卷通知,某乙,20010305,永久\n", "E.txt": "五", "F.txt": "六",
-	}))
-	c.noteRecord(number)
+	number := c.accept(c.submit(intake.Record{Title: "夹带密件"}, map[string]string{"1布防.txt": "五", "2通知.txt": "六"}))
 	c.awaitFileLists()
 
 	classified := []string{firstItem(number)}
@@ -535,9 +532,7 @@ func (c *usedCentre) purgeItem() {
 		return purge.GetState() == "done"
 	})
 
-	c.noteRecord(purge.GetRemainders()[0])
-	c.note("Items.id", item.ID{Record: number, Ordinal: 2}.String())
-	c.note("text", "布防方案", "同卷通知")
+	c.note("Items.id", classified[0], item.ID{Record: number, Ordinal: 2}.String())
 }
 
 // awaitFileLists waits until the catalogue has the files of every record.
