@@ -338,6 +338,19 @@ func TestAnItemThatSharesAClassifiedFileIsPutToTheOfficers(t *testing.T) {
 	}
 }
 
+func TestTheItemsOfAConversionDoNotBecomeOriginals(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	original := c.Delivered(t, intake.Record{Title: "原件"}, map[string]string{"a.doc": "一", "b.doc": "二"})
+	p := purging{c, t, c.Delivered(t, intake.Record{Title: "转换件", Converts: original.GetNumber()}, map[string]string{"a.txt": "壹", "b.txt": "贰"})}
+	c.ListItems(t)
+	must(t, p.block(1))
+	p.move()
+	if v := p.show(); v.GetMovedItems() > 0 || !slices.Equal(v.GetInseparableItems(), p.ids([]int{2})) {
+		t.Errorf("the purge is %v; want the other item put to the officers", v)
+	}
+}
+
 func TestARemainderWithASecrecyMarkWaitsForARegistrar(t *testing.T) {
 	t.Parallel()
 	files := threeItems()

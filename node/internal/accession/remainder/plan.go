@@ -97,6 +97,14 @@ func (s *Service) neighbours(ctx context.Context, rec *registrypb.Record, p *reg
 		return nil, nil, err
 	}
 
+	// A remainder is an ordinary record. It would escape the retention rule of a series, and the labels of a conversion's original.
+	original, err := s.c.Lists.Original(rec)
+	if err != nil {
+		return nil, nil, err
+	}
+	isConversion := original.Record != nil && !original.Scans
+	staysWhole := isConversion || rec.GetSeries() != "" || rec.GetContent().GetReportYear() != 0
+
 	suspectFiles, suspectVolumes := map[string]bool{}, map[string]bool{}
 	var all []neighbour
 	err = s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
@@ -120,7 +128,7 @@ func (s *Service) neighbours(ctx context.Context, rec *registrypb.Record, p *reg
 		sharesFile := slices.ContainsFunc(x.Files, func(f item.File) bool { return suspectFiles[f.SHA256] })
 		// The files of a volume are its cover and its list of contents.
 		listsItem := rowOf(x.Item).Fields().IsVolume && (x.Volume == "" || suspectVolumes[""] || suspectVolumes[x.Volume])
-		if sharesFile || listsItem || marked.Has(x.ordinal) {
+		if staysWhole || sharesFile || listsItem || marked.Has(x.ordinal) {
 			inseparable = append(inseparable, x.ordinal)
 		} else {
 			movable = append(movable, x)
