@@ -43,6 +43,8 @@ func TestNoPolicyAcceptsAnUnreadCatalogue(t *testing.T) {
 		{"in a table that leads to no file", "", map[string]string{"表1.csv": "档号,题名,保管期限\nA-9,通知,永久\n", "1.txt": "癸"}, true},
 		{"in a text", "", map[string]string{"export.txt": "档号\t题名\t密级\nA-9\t通知\t内部\n", "1.txt": "子"}, true},
 		{"in a spreadsheet in XML", "", map[string]string{"data.xml": workbook, "1.txt": "丑"}, true},
+		{"of one file", "", map[string]string{"meta.xml": "<m><题名>配方</题名><密级>商业秘密</密级></m>", "1.txt": "卯"}, true},
+		{"in a table of titles", "", map[string]string{"表1.csv": "题名,责任者,密级\n通知,某局,公开\n配方,某厂,商业秘密\n", "1.txt": "辰"}, true},
 		{"in a table without labels", "", map[string]string{"表1.csv": "档号,题名\nA-9,通知\n", "1.txt": "寅"}, false},
 		{"of other software", "", map[string]string{"catalog.xml": "<catalog/>", "A-1.txt": "戊"}, false},
 	} {

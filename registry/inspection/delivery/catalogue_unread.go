@@ -96,7 +96,7 @@ func (r *reading) listHead(i int) ([]byte, error) {
 // labelsItems reports whether an opened table gives items their labels or terms.
 func (r *reading) labelsItems(c *catalogue) bool {
 	return slices.ContainsFunc(c.sheets, func(s *catalogueSheet) bool {
-		return len(s.Entries) > 0 && table.Names(r.opt.Columns).LabelsItems(&s.Entries[0])
+		return table.Names(r.opt.Columns).LabelsItems(s.Entries)
 	})
 }
 

@@ -19,6 +19,8 @@ const (
 	titleField                        // not just a 名称
 	termField
 	labelField // a secrecy level, a trade secret or an opinion on opening
+
+	restrictingField // a label whose value restricts, such as 内部
 )
 
 // measure is an area rather than a secrecy level: land registers abbreviate 面积 as MJ too.
@@ -36,26 +38,55 @@ func (n Names) kindOf(name, value string) fieldKinds {
 		return titleField
 	case m.element == Retention:
 		return termField
-	case m.element == TradeSecret, m.element == Opening:
+	case m.element == TradeSecret:
+		if yes, _ := typed.ParseYesNo(value); yes || restricts(value) {
+			return labelField | restrictingField
+		}
+		return labelField
+	case m.element == Opening:
 		return labelField
 	case m.element == Level, typed.NamesLevel(name):
-		if !measure.MatchString(value) {
-			return labelField
+		if measure.MatchString(value) {
+			return 0
 		}
+		if restricts(value) {
+			return labelField | restrictingField
+		}
+		return labelField
 	}
 	return 0
 }
 
-func (k fieldKinds) has(anyOf fieldKinds) bool { return k&anyOf != 0 }
-
-// labelsItem reports fields that give an item a label or a term. A title with a level alone is any official document, or a register of them.
-func (k fieldKinds) labelsItem() bool {
-	namesItem := k.has(codeField | fileField)
-	return namesItem && k.has(termField|labelField) || k.has(titleField) && k.has(termField)
+// restricts reports a level that limits who gets an item. State secrets are left to the search for marks.
+func restricts(value string) bool {
+	level := typed.ParseLevel(value)
+	return level == typed.Restricted || level == typed.TradeSecret
 }
 
-// LabelsItems reports whether the columns of an entry give an item a label or a term.
-func (n Names) LabelsItems(e *Entry) bool {
+func (k fieldKinds) has(anyOf fieldKinds) bool { return k&anyOf != 0 }
+
+// labelsItem reports fields that give an item a label or a term. A title with a level alone is any official document, or a register of them,
+// so it counts only if that level restricts.
+func (k fieldKinds) labelsItem() bool {
+	namesItem := k.has(codeField | fileField)
+	return namesItem && k.has(termField|labelField) || k.has(titleField) && k.has(termField|restrictingField)
+}
+
+// LabelsItems reports whether the entries of a sheet give an item a label or a term.
+func (n Names) LabelsItems(entries []Entry) bool {
+	for i := range entries {
+		kinds := n.kindsOf(&entries[i])
+		if kinds.labelsItem() {
+			return true
+		}
+		if valueDecides := kinds.has(titleField) && kinds.has(labelField); !valueDecides {
+			break // the other entries have the same columns
+		}
+	}
+	return false
+}
+
+func (n Names) kindsOf(e *Entry) fieldKinds {
 	var kinds fieldKinds
 	for i, c := range e.Columns {
 		value := ""
@@ -67,11 +98,12 @@ func (n Names) LabelsItems(e *Entry) bool {
 	for element, value := range e.Stated {
 		kinds |= n.kindOf(element, value)
 	}
-	return kinds.labelsItem()
+	return kinds
 }
 
 // ListsLabelledItems reports whether the beginning of a text in UTF-8 is XML or JSON that lists items with their labels or terms. It goes by
-// the names of elements, attributes and keys, as far as the text is well-formed. One item suffices if it has a code.
+// the names of elements, attributes and keys, as far as the text is well-formed. One item suffices if it has a code, a label
+// that restricts, or both a label and a term.
 func (n Names) ListsLabelledItems(ctx context.Context, head []byte) bool {
 	s := &listSearch{names: n}
 	head = bytes.TrimSpace(head)
@@ -81,11 +113,18 @@ func (n Names) ListsLabelledItems(ctx context.Context, head []byte) bool {
 	case start >= 0:
 		walkJSON(head[start:], s)
 	}
-	return s.labelledList || s.all.has(codeField) && s.all.has(termField|labelField)
+
+	labelsCode := s.all.has(codeField) && s.all.has(termField|labelField)
+	hasBoth := s.all.has(termField) && s.all.has(labelField) // a contract has a 期限 too
+	labelsFile := s.all.has(fileField|titleField) && (hasBoth || s.all.has(restrictingField))
+	return s.labelledList || labelsCode || labelsFile
 }
 
 // maxPreambleBytes is what may stand before JSON, such as a comment or an assignment.
 const maxPreambleBytes = 1 << 10
+
+// maxHeadingTextBytes is the longest text of an element that is compared with the headings.
+const maxHeadingTextBytes = 64
 
 // listSearch is an [elementVisitor] that looks for repeated entries.
 type listSearch struct {
@@ -100,7 +139,8 @@ type searchedElement struct {
 	name  string
 	kinds fieldKinds // of the fields within it
 
-	lastLabelled string // name of its last child that was such an entry
+	lastLabelled string     // name of its last child that was such an entry
+	headings     fieldKinds // that the texts of its children name, as in the first row of a table
 
 	// Some programs write a field as <field name="密级">内部</field>, or with an attribute for the value too.
 	fieldName, fieldValue string
@@ -114,10 +154,15 @@ func (s *listSearch) start(name string) error {
 
 func (s *listSearch) end(content []byte) error {
 	e, text := s.open[len(s.open)-1], string(bytes.TrimSpace(content))
+	s.labelledList = s.labelledList || e.headings.labelsItem()
 	if s.open = s.open[:len(s.open)-1]; len(s.open) == 0 {
 		return nil
 	}
 	parent := &s.open[len(s.open)-1]
+
+	if text != "" && len(text) <= maxHeadingTextBytes {
+		parent.headings |= s.names.kindOf(text, "")
+	}
 
 	if e.kinds.labelsItem() {
 		s.labelledList = s.labelledList || parent.lastLabelled == e.name
