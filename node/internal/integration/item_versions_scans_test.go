@@ -70,3 +70,15 @@ func TestAChangeOfOnePageIsOvertakenByAnAmendment(t *testing.T) {
 	f.amend()
 	wantErrors(t, []refusal{{"a scan with the unit's earlier page", recordinfo.NotOvertaken(f.Ledger.State(), sub), recordinfo.ErrOvertaken}})
 }
+
+func TestALeftOutItemIsTransferredBesideADestroyedOne(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.amend("B")
+	f.Destroy(f.idOf("A"))
+	f.settle()
+
+	f.addScan("C", "added", false)
+	f.wantItems("B 通知 10 b", untouchedC+" added")
+}

@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
@@ -49,13 +48,13 @@ func (s *Service) readPart(ctx context.Context, in *registrypb.TransferredRecord
 	}
 
 	var sum item.Contents
-	files := map[item.File]bool{}
+	files := map[item.File]bool{} // whether an item that is not destroyed has it
 	err = s.c.Lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
 		if !it.Accompanying && takes(in, id.Ordinal) {
 			sum.Add(it)
 			sum.AddRow(it, recordinfo.TitleWithheld(it))
 			for _, f := range it.Files {
-				files[f] = true
+				files[f] = files[f] || registry.ItemDestroyedAt(rec, id.Ordinal) == 0
 			}
 		}
 		return nil
@@ -64,9 +63,11 @@ func (s *Service) readPart(ctx context.Context, in *registrypb.TransferredRecord
 		return nil, err
 	}
 
-	p := &part{Files: uint64(len(files)), files: slices.Collect(maps.Keys(files))}
-	for f := range files {
-		p.SizeBytes += uint64(f.SizeBytes)
+	p := &part{Files: uint64(len(files))}
+	for f, isKept := range files {
+		if p.SizeBytes += uint64(f.SizeBytes); isKept {
+			p.files = append(p.files, f)
+		}
 	}
 	p.Items, p.Fonds, p.Retention, p.Years, p.rows = sum.Items, sum.Fonds, sum.Retention, [2]int{sum.FirstYear, sum.LastYear}, sum.Rows
 	return p, nil
