@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
@@ -237,6 +238,7 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 	byRecord := map[reviewed][]int{}
 	for _, text := range req.GetIds() { // without the item list: its record may be blocked or lost for now
 		id, _ := item.ParseID(text)
+		id = recordinfo.PresentID(s.c.Ledger.State(), id)
 		rec, err := s.c.Ledger.State().RecordByNumber(id.Record)
 		if err != nil {
 			return nil, notListed(text)

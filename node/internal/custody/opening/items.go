@@ -240,9 +240,8 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 	}
 	all, err := s.reviewable()
 	all = all[max(0, slices.IndexFunc(all, func(h held) bool { return h.GetNumber() == after.Record })):]
-	named := func(matches func(string) bool) bool {
-		return len(req.GetIds()) == 0 || slices.ContainsFunc(req.GetIds(), matches)
-	}
+	ids := recordinfo.PresentIDs(s.c.Ledger.State(), req.GetIds()...)
+	named := func(matches func(string) bool) bool { return len(ids) == 0 || slices.ContainsFunc(ids, matches) }
 	for _, h := range all {
 		if len(found) > batchSize || !named(func(id string) bool { return strings.HasPrefix(id, h.GetNumber()) }) || req.GetState() == stateDue && s.isQuiet(h) {
 			continue
