@@ -9,7 +9,6 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
-	"dengbei/registry/certificate"
 	"dengbei/registry/item"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -125,12 +124,8 @@ func (s *Service) ToKeep(ctx context.Context, rec *registrypb.Record) (map[int]i
 	if err != nil || len(items) == 0 {
 		return nil, err
 	}
-	hidden, err := s.c.Keys.OpenRecord(rec)
-	if err != nil {
-		return nil, err
-	}
 
-	kept := map[int]itemlist.Kept{}
+	kept, printed := map[int]itemlist.Kept{}, s.newPrintedCodes()
 	for _, e := range items {
 		if e.Destroyed() {
 			continue
@@ -139,7 +134,11 @@ func (s *Service) ToKeep(ctx context.Context, rec *registrypb.Record) (map[int]i
 		if err != nil {
 			return nil, err
 		}
-		kept[e.Ordinal] = itemlist.Kept{Marks: marks, Work: e.work, Code: certificate.VerificationCode(hidden.Seed, e.ID().String())}
+		codes, err := printed.of(e.Version)
+		if err != nil {
+			return nil, err
+		}
+		kept[e.Ordinal] = itemlist.Kept{Marks: marks, Work: e.work, Codes: codes}
 	}
 	return kept, nil
 }

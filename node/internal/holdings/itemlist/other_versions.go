@@ -162,7 +162,8 @@ func (e *Entry) Work() Work { return WorkOf(e.ID, e.Registered(), e.Item) }
 type Kept struct {
 	Marks json.RawMessage `json:"marks"` // by which the item is recognised when it comes in again
 	Work  []Work          `json:"corrections,omitempty"`
-	Code  string          `json:"code,omitempty"` // on the item's printed proof
+
+	Codes map[string]string `json:"codes,omitempty"` // on the printed proofs of the item and of its purged earlier versions, by their IDs
 }
 
 // KeptOf returns by ordinal what the purge of the record at a position keeps of some items, or of all.
