@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/identity"
 	"dengbei/node/internal/access/papercheck"
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/accession/amendment"
@@ -507,11 +506,7 @@ func TestNewSubmissionBesideAnOlderMemberWaitsOnlyForDecisions(t *testing.T) {
 // cancelFirst has two officers cancel the first record. The unit's next submission is then no amendment.
 func (f *unitFolder) cancelFirst() {
 	f.t.Helper()
-	prepared, err := f.RecordsServer().PrepareCancellation(f.staff, &nodepb.PrepareCancellationRequest{Number: f.first.GetNumber(), Reason: "误登"})
-	must(f.t, err)
-	req := &nodepb.CancelRequest{Number: f.first.GetNumber(), Seed: prepared.GetRecord().GetCancellation().GetSeed()}
-	must(f.t, errorOf(f.RecordsServer().Cancel(f.Caller(f.t, "deputy", identity.Registrar), req)))
-
+	f.cancelRecord(f.first)
 	f.settle()
 	f.newest = nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // mayRepeat returns the lines that may have the pages of a version: its other versions, whatever may continue one of them, and for a
-// scan the later scans of its item, since a change of one page copies the others.
+// scan the later scans of its item, which may have the same pages again.
 func mayRepeat(state *registry.State, lineage *registry.Lineage, v registry.Version) ([]registry.Version, error) {
 	later, err := laterRecords(state, lineage, v.Record)
 	if err != nil {
