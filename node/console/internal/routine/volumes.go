@@ -79,8 +79,9 @@ func changeVolume(r *Request) error {
 	case "new":
 		step = func() error { return failure(r.Volumes.Add(r.Ctx, &nodepb.AddVolumeRequest{Name: r.id()})) }
 	case "unreachable":
+		req := &nodepb.GiveUpVolumeRequest{Name: r.id(), AcceptLoss: f.Check("accept_loss", false)}
 		f.Confirm("final")
-		key, step = "volumes.give_up", func() error { return failure(r.Volumes.GiveUp(r.Ctx, &nodepb.GiveUpVolumeRequest{Name: r.id()})) }
+		key, step = "volumes.give_up", func() error { return failure(r.Volumes.GiveUp(r.Ctx, req)) }
 	}
 	if f.Submit = r.Text(key); f.Hidden("seen", v.GetState()) != v.GetState() {
 		r.page.Form = nil
