@@ -58,6 +58,8 @@ func startProcess(ctx context.Context, c Config, background bool) (*process, err
 func (p *process) exchange(req request, content io.ReaderAt, timer *time.Timer) (result, error) {
 	if p.answers.N = maxAnswerBytes; req.Freeze {
 		p.answers.N += req.SizeBytes
+	} else if req.Facsimile != 0 {
+		p.answers.N += maxFacsimileBytes
 	}
 	if err := p.enc.Encode(req); err != nil {
 		p.end()

@@ -21,6 +21,7 @@ type request struct {
 	View      *View      // nil asks for the text
 	Measure   bool       // asks for that instead
 	Heads     *HeadQuery // asks for those instead
+	Facsimile int        // asks for that of a page, from 1
 	Widen     bool       // with Freeze
 	Freeze    bool       // asks for the frozen copy of an Office file, or the update of the fonts of a PDF
 
@@ -47,6 +48,9 @@ type result struct {
 	Measure Measure
 	Heads   Heads
 	Frozen  []byte
+
+	Facsimile document.Facsimile
+
 	Failure string
 	Cause   int // of Failure: an index into causes, from 1; 0 if the file is not the cause
 

@@ -90,6 +90,8 @@ func answer(engine *document.Engine, p *parent, req request, f document.File) (r
 		res.Frozen, err = engine.FontUpdate(f)
 	} else if req.Freeze {
 		res.Frozen, err = engine.Freeze(f, req.Widen)
+	} else if req.Facsimile != 0 {
+		res.Facsimile, err = engine.Facsimile(f, req.Facsimile)
 	} else if req.Measure {
 		res.Measure, err = engine.Measure(f)
 	} else if req.Heads != nil {

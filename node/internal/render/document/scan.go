@@ -18,6 +18,7 @@ type pageGraphics struct {
 	hiddenText bool    // as OCR software writes it
 
 	objects []references.FPDF_PAGEOBJECT // the first pictures of a PDF page, valid until another page is loaded
+	shares  []float64                    // of the page, that each of them covers
 }
 
 // graphicsOf inspects a page without drawing it.
@@ -102,7 +103,7 @@ func (d *pdfDocument) addGraphics(g *pageGraphics, object references.FPDF_PAGEOB
 		if scale *= math.Abs(float64(m.Matrix.A*m.Matrix.D - m.Matrix.B*m.Matrix.C)); kind.Type == enums.FPDF_PAGEOBJ_IMAGE {
 			g.pictures += scale
 			if len(g.objects) < maxCheckedPictures {
-				g.objects = append(g.objects, object)
+				g.objects, g.shares = append(g.objects, object), append(g.shares, scale)
 			}
 			return nil
 		}

@@ -166,3 +166,15 @@ func (p *Page) Aspect() float64 {
 	}
 	return float64(x[0]) / float64(x[1]) * float64(y[1]) / float64(y[0])
 }
+
+// DPI returns the higher of the two resolutions, or 0 if the page states none.
+func (p *Page) DPI() (dpi float64) {
+	const tagResolutionUnit, inch, centimetre = 296, 2, 3
+	unitsPerInch := map[int]float64{inch: 1, centimetre: 2.54}[p.value(tagResolutionUnit, inch)]
+	for _, tag := range []int{tagXResolution, tagYResolution} {
+		if fraction := p.values(tag); len(fraction) == 2 && fraction[1] != 0 {
+			dpi = max(dpi, float64(fraction[0])/float64(fraction[1])*unitsPerInch)
+		}
+	}
+	return dpi
+}
