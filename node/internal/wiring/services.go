@@ -355,7 +355,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	remainders := remainder.New(remainder.Config{
 		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists, Search: s.Search,
-		Quarantine: p.Quarantine, Pipeline: s.Pipeline, Ingest: s.Ingest,
+		Quarantine: p.Quarantine, Pipeline: s.Pipeline, Ingest: s.Ingest, Renderer: s.Renderer,
 	})
 	s.Purge = purge.New(purge.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,

@@ -298,8 +298,8 @@ func recordApprovePurgeCommand(a *cli.App) *cobra.Command {
 		Short: "approve the purge of a blocked record: every centre deletes its title and content",
 		Long: `Approve the purge of a record that another officer has blocked. This is final. The node has the order countersigned and deletes
 without a waiting time; a centre that is offline follows when it returns. "record purge-report" shows how far that is.
-Give the IDs of the classified items, with all that the block names, to keep the others. One that shares a file with a
-classified item cannot stay, and takes --give-up. If another item proves classified later, repeat the command with its ID.`,
+Give the IDs of the classified items, with all that the block names, to keep the others. One whose pages cannot be parted from a
+classified item's takes --give-up. If another item proves classified later, repeat the command with its ID.`,
 		Args: purgeArgs,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		number, items, err := purgeTarget(args)

@@ -36,9 +36,11 @@ func (c *Continuation) links(pairs []Pair) (links []*registrypb.ItemLink) {
 }
 
 func (p Pair) link(line *item.Item) *registrypb.ItemLink {
+	// A remainder has the registered files, whatever take-overs have brought, unless it has drawn the item's pages anew.
+	movedAsItWas := p.moved && itemlist.SameContent(p.Current.Item.Files, line.Files)
 	l := &registrypb.ItemLink{
 		Other: p.Record.GetSeq(), First: uint32(p.Line), OtherFirst: uint32(p.Ordinal), Count: 1, Guessed: p.Guessed, Replaces: p.Replaces,
-		SameFiles: p.moved || p.Current != nil && itemlist.SameContent(p.Current.SourceFiles(), line.Files),
+		SameFiles: movedAsItWas || p.Current != nil && itemlist.SameContent(p.Current.SourceFiles(), line.Files),
 	}
 	l.Closed, l.Extended, l.Tightened = p.compare(line)
 	return l

@@ -39,6 +39,7 @@ func (s *Service) Plan(ctx context.Context, p *registrypb.Purge) (Plan, error) {
 		return Plan{}, err
 	}
 
+	basis += fmt.Sprint(s.undrawableOf(rec))
 	s.mu.Lock()
 	known := s.plans[rec.GetSeq()]
 	s.mu.Unlock()
@@ -62,15 +63,21 @@ func (s *Service) Plan(ctx context.Context, p *registrypb.Purge) (Plan, error) {
 type neighbour struct {
 	ordinal int
 	*item.Item
+	cuts []cut // its files that are drawn anew
 }
 
-// draftOf returns the remainder of a record as it would be now, with its plan.
+// draftOf returns the remainder of a record as it would be now, with its plan. It draws no page, and so has stand-ins for new files.
 func (s *Service) draftOf(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge) (*draft, Plan, error) {
 	items, inseparable, err := s.neighbours(ctx, rec, p)
 	if err != nil {
 		return nil, Plan{}, fmt.Errorf("read the other items of record %s: %w", rec.GetNumber(), err)
 	}
 
+	return s.draftWith(ctx, rec, items, inseparable)
+}
+
+// draftWith is [Service.draftOf] for items that can be parted from the classified ones.
+func (s *Service) draftWith(ctx context.Context, rec *registrypb.Record, items []neighbour, inseparable []int) (*draft, Plan, error) {
 	// The record's own description may be classified, so each row has to say all. What does not read back the same stays behind.
 	for {
 		d, err := s.describe(ctx, rec, items)
@@ -105,34 +112,47 @@ func (s *Service) neighbours(ctx context.Context, rec *registrypb.Record, p *reg
 	isConversion := original.Record != nil && !original.Scans
 	staysWhole := isConversion || rec.GetSeries() != "" || rec.GetContent().GetReportYear() != 0
 
-	suspectFiles, suspectVolumes := map[string]bool{}, map[string]bool{}
+	suspect, suspectVolumes := suspectFiles{}, map[string]bool{}
 	var all []neighbour
 	err = s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
 		ordinal := c.ID.Ordinal
 		isClassified := slices.Contains(p.GetClassified(), uint32(ordinal))
 		if isClassified || marked.Has(ordinal) {
 			for _, f := range c.Item.Files {
-				suspectFiles[f.SHA256] = true
+				suspect.add(f, isClassified)
 			}
 		}
 		if isClassified {
 			suspectVolumes[c.Registered().Volume] = true
 		}
 		if !c.Item.Accompanying && isNeighbour(rec, p, ordinal) {
-			all = append(all, neighbour{ordinal, c.Stated()})
+			all = append(all, neighbour{ordinal: ordinal, Item: c.Stated()})
 		}
 		return nil
 	})
+	if err != nil {
+		return nil, nil, err
+	}
 
+	var shared *sharedFiles // read for the first item that needs it
 	for _, x := range all {
-		sharesFile := slices.ContainsFunc(x.Files, func(f item.File) bool { return suspectFiles[f.SHA256] })
+		isParted := !slices.ContainsFunc(x.Files, suspect.has)
+		if !isParted && shared == nil {
+			if shared, err = s.sharedFilesOf(ctx, rec, suspect); err != nil {
+				return nil, nil, err
+			}
+		}
+		if !isParted {
+			x, isParted = shared.cutOut(x)
+		}
+
 		// The files of a volume are its cover and its list of contents.
 		listsItem := rowOf(x.Item).Fields().IsVolume && (x.Volume == "" || suspectVolumes[""] || suspectVolumes[x.Volume])
-		if staysWhole || sharesFile || listsItem || marked.Has(x.ordinal) {
+		if staysWhole || !isParted || listsItem || marked.Has(x.ordinal) {
 			inseparable = append(inseparable, x.ordinal)
 		} else {
 			movable = append(movable, x)
 		}
 	}
-	return movable, inseparable, err
+	return movable, inseparable, nil
 }

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -39,6 +40,7 @@ type Config struct {
 	Quarantine   *intake.Quarantine
 	Pipeline     *ingest.Pipeline
 	Ingest       *ingest.Service
+	Renderer     *render.Renderer
 }
 
 // Service makes remainders. It is safe for concurrent use.
@@ -47,12 +49,15 @@ type Service struct {
 
 	submitting sync.Mutex // so that a record has one remainder on its way at a time
 
-	mu    sync.Mutex // guards plans, held for an instant
-	plans map[uint64]knownPlan
+	mu         sync.Mutex // guards plans and undrawable, held for an instant
+	plans      map[uint64]knownPlan
+	undrawable map[uint64][]int // ordinals by record
 }
 
 // New returns the service.
-func New(c Config) *Service { return &Service{c: c, plans: map[uint64]knownPlan{}} }
+func New(c Config) *Service {
+	return &Service{c: c, plans: map[uint64]knownPlan{}, undrawable: map[uint64][]int{}}
+}
 
 // Waiting returns the remainders in the quarantine that are not registered: those of a record, or with "" all.
 func (s *Service) Waiting(number string) []intake.Summary {
@@ -93,9 +98,6 @@ func (s *Service) Submit(ctx context.Context, p *registrypb.Purge) error {
 	if err != nil || len(d.items) == 0 {
 		return err
 	}
-	if err := s.eraseForgotten(d.sub); err != nil {
-		return err
-	}
 	return s.copy(ctx, rec, d)
 }
 
@@ -114,7 +116,7 @@ func (s *Service) eraseForgotten(sub *intake.Submission) error {
 	return s.c.Quarantine.Erase(id)
 }
 
-// copy puts a draft into the quarantine, which checks each file against its registered digests.
+// copy draws the new files of a draft, and puts it into the quarantine, which checks each file against its digests.
 func (s *Service) copy(ctx context.Context, rec *registrypb.Record, d *draft) error {
 	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
 	if err != nil {
@@ -123,9 +125,27 @@ func (s *Service) copy(ctx context.Context, rec *registrypb.Record, d *draft) er
 	files := payload.Stored(ctx, bag, s.c.Node.Path())
 	defer files.Close()
 
+	var drawn drawings
+	defer drawn.close()
+	if slices.ContainsFunc(d.items, func(x neighbour) bool { return len(x.cuts) > 0 }) {
+		items, err := s.drawAll(ctx, rec, d.items, files, &drawn)
+		if err != nil {
+			return err
+		}
+		if d, _, err = s.draftWith(ctx, rec, items, nil); err != nil || len(d.items) == 0 {
+			return err
+		}
+	}
+	if err := s.eraseForgotten(d.sub); err != nil {
+		return err
+	}
+
 	_, err = s.c.Ingest.SubmitDerived(ctx, d.sub, func(path string) (io.ReadCloser, error) {
 		if path == cataloguePath {
 			return d.openCatalogue(path)
+		}
+		if f := drawn.files[path]; f != nil {
+			return io.NopCloser(f), nil
 		}
 		return files.Open(d.sources[path])
 	})

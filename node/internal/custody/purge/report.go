@@ -17,6 +17,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/papers/page"
+	"dengbei/registry/registrypb"
 )
 
 //go:embed report.html
@@ -34,7 +35,8 @@ type report struct {
 	Figures   recordinfo.Figures
 	Authority string // of the record; a successor may sign this copy
 
-	RemainderBlocked bool // for items that were named later
+	RemainderBlocked bool     // for items that were named later
+	Redrawn          []string // IDs of the items that have moved with new files
 
 	divisions *registry.DivisionTable
 }
@@ -63,6 +65,22 @@ func (r *report) Exports() (all []string) {
 	return all
 }
 
+// redrawnItems returns the IDs of a record's items that have other files in their remainder.
+func redrawnItems(rec *registrypb.Record, remainders []*registrypb.Record) []string {
+	var ordinals []uint32
+	for _, r := range remainders {
+		for _, link := range r.GetContinues() {
+			if link.GetOther() != rec.GetSeq() || link.GetSameFiles() {
+				continue
+			}
+			for i := range link.GetCount() {
+				ordinals = append(ordinals, link.GetOtherFirst()+i)
+			}
+		}
+	}
+	return idsOf(rec, ordinals)
+}
+
 // Report implements [nodepb.PurgesServer].
 func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb.PurgeReport, error) {
 	texts, err := page.Load(localeFiles, req.GetLang())
@@ -84,6 +102,7 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	if r.RemainderBlocked = slices.ContainsFunc(lineage.Remainders(rec), registry.Blocked); lineage.Err() != nil {
 		return nil, lineage.Err()
 	}
+	r.Redrawn = redrawnItems(rec, lineage.Remainders(rec))
 	r.Authority, _, _ = strings.Cut(v.GetNumber(), "-")
 	_, r.Later = handover.CentreAt(r.divisions, r.Authority, v.GetBlockedAtMillis())
 	r.Later = append(r.Later, page.Event{At: time.Now(), Kind: "printed", Subject: call.AccountOf(rpc.CallerOf(ctx).Subject)})

@@ -198,15 +198,29 @@ func (c *Current) describe() *item.Item {
 
 	var aboutFiles []string
 	if c.Renditions[0].HasReplaced() {
-		aboutFiles = []string{"计算机文件名", "计算机文件大小", "格式信息"}
+		aboutFiles = fileElements()
 	}
 	if c.Renditions[0].Replaced {
-		aboutFiles = append(aboutFiles, item.SharedPagesElement, ReplacedPagesElement, LeavesElement, PageCheckElement)
+		aboutFiles = append(aboutFiles, sharingElements()...)
 	}
 	it.Metadata = slices.DeleteFunc(slices.Clone(it.Metadata), func(e item.Element) bool {
 		return e == item.Element{Name: item.DigitisationElement, Value: item.NotDigitised} || slices.Contains(aboutFiles, e.Name)
 	})
 	return &it
+}
+
+func fileElements() []string {
+	return []string{"计算机文件名", "计算机文件大小", "格式信息"}
+}
+
+func sharingElements() []string {
+	return []string{item.SharedPagesElement, ReplacedPagesElement, LeavesElement, PageCheckElement}
+}
+
+// WithoutSharedFile returns a copy of an item's metadata without the elements that describe a shared file and its pages there.
+func WithoutSharedFile(metadata []item.Element) []item.Element {
+	names := slices.Concat(fileElements(), sharingElements())
+	return slices.DeleteFunc(slices.Clone(metadata), func(e item.Element) bool { return slices.Contains(names, e.Name) })
 }
 
 // IsAsCertified reports, without reading its list, that nothing has changed the description or the files of any item of a record.
