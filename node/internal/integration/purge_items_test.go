@@ -1,11 +1,9 @@
 package integration
 
 import (
-	"archive/zip"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -388,7 +386,7 @@ func TestTheItemsOfEveryFormOfDeliveryMove(t *testing.T) {
 			intake.Record{Title: "布防"}, map[string]string{"1布防.txt": "三号高地", "2通知.pdf": "%PDF-1.4 周一"}, []string{"2通知  2通知.pdf"},
 		},
 		"a container": {
-			intake.Record{Title: "布防", Form: "table+zip"}, map[string]string{"布防.zip": zipOfTexts(t, threeItems())},
+			intake.Record{Title: "布防", Form: "table+zip"}, servicetest.Zipped(t, threeItems()),
 			[]string{"会议通知 10 B.txt", "值班记录 permanent C.txt"},
 		},
 	} {
@@ -403,16 +401,4 @@ func TestTheItemsOfEveryFormOfDeliveryMove(t *testing.T) {
 			wantWork(t, c, p.remainder().rec, tt.want...)
 		})
 	}
-}
-
-func zipOfTexts(t *testing.T, files map[string]string) string {
-	var b strings.Builder
-	w := zip.NewWriter(&b)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		f, err := w.Create(name)
-		must(t, err)
-		must(t, errorOf(io.WriteString(f, files[name])))
-	}
-	must(t, w.Close())
-	return b.String()
 }

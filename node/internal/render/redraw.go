@@ -43,6 +43,7 @@ func DescribesFile(err error) bool {
 }
 
 // picturePDF writes a PDF with one picture on each page. The same pictures give the same bytes.
+// fpdf and pdfcpu keep every page in memory until the end, which a volume of hundreds of scans cannot afford.
 type picturePDF struct {
 	w       io.Writer
 	written int64
