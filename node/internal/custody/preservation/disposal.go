@@ -379,6 +379,9 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 		return nil, err
 	}
 	a := d.GetAppraisal()
+	if err := s.checkExtended(a); err != nil {
+		return nil, err
+	}
 	hidden, err := s.opened(a)
 	if err != nil {
 		return nil, err
@@ -602,7 +605,8 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 	for _, r := range d.GetReleases() {
 		v.Destroyed += uint32(len(r.GetRecords()))
 	}
-	if err := s.countItems(a, v); err != nil {
+	left, err := s.countItems(a, v)
+	if err != nil {
 		return nil, err
 	}
 	if hidden, err := s.opened(a); err == nil { // else they are not for this centre, or its key was lost
@@ -610,9 +614,7 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 	}
 	if d.GetApproval() != nil {
 		v.State, v.ReleasableAtMillis = DisposalApproved, s.ledger.State().ReleasableBy(d, time.Now().UnixMilli())
-		left := v.GetDestroyedItems() != v.GetDestroyItems()
 		if !left && v.GetDestroyed() != v.GetDestroy() {
-			var err error
 			if left, err = s.leftToDestroy(a); err != nil {
 				return nil, err
 			}

@@ -246,26 +246,65 @@ func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalI
 	return c
 }
 
-// countItems adds to a view how many items an appraisal is to destroy, and how many of them are gone.
-func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) error {
+// countItems adds to a view how many items an appraisal is to destroy, and how many of them are gone. It reports whether an order can
+// still take any.
+func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) (left bool, _ error) {
+	lineage := s.ledger.State().Lineage()
 	for _, x := range a.GetItems() {
 		if x.GetKeepUntilMillis() != 0 {
 			continue
 		}
 		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
 		if err != nil {
+			return false, err
+		}
+
+		left = left || len(registry.ItemsToDestroy(rec, x)) > 0
+		for _, ordinal := range x.GetOrdinals() {
+			v.DestroyItems++
+			if itemGoneAt(lineage, registry.Version{Record: rec, Ordinal: int(ordinal)}) != 0 {
+				v.DestroyedItems++
+			}
+		}
+	}
+	return left, lineage.Err()
+}
+
+// itemGoneAt returns when an appraised item was destroyed, in milliseconds; 0 if it was not.
+func itemGoneAt(lineage *registry.Lineage, v registry.Version) int64 {
+	if at := registry.ItemDestroyedAt(v.Record, v.Ordinal); at != 0 || outlivesPurge(lineage, v) {
+		return at
+	}
+	return v.Record.GetDestroyedAtMillis()
+}
+
+// outlivesPurge reports whether a purge has destroyed the record of an item that has a later version, as in a remainder. An appraisal of
+// the purged version no longer reaches it.
+func outlivesPurge(lineage *registry.Lineage, v registry.Version) bool {
+	purgedAt := v.Record.GetPurgedAtMillis()
+	return purgedAt != 0 && purgedAt == v.Record.GetDestroyedAtMillis() && len(lineage.Later(v)) > 0
+}
+
+// checkExtended refuses an appraisal that gives a longer term to what has outlived a purge. The registry would pass that verdict over.
+func (s *Service) checkExtended(a *registrypb.Appraisal) error {
+	lineage := s.ledger.State().Lineage()
+	for _, seq := range extendedBy(a) {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
 			return err
 		}
-		v.DestroyItems += uint32(len(x.GetOrdinals()))
-		v.DestroyedItems += uint32(len(x.GetOrdinals()) - len(registry.ItemsToDestroy(rec, x)))
+		if outlivesPurge(lineage, registry.Version{Record: rec}) {
+			return message.New("purge.since_appraisal", "record", rec.GetNumber()).Wrap(rpc.ErrState)
+		}
 	}
-	return nil
+	return lineage.Err()
 }
 
 // itemViews shows the items of an appraisal. They have only their IDs for a caller who may not read their record, and once its list is gone.
 func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views []*nodepb.DisposedRecord, err error) {
 	var rec *registrypb.Record
 	var items keptItems
+	lineage := s.ledger.State().Lineage()
 	for _, x := range a.GetItems() {
 		if rec == nil || rec.GetSeq() != x.GetSeq() {
 			if rec, err = s.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
@@ -281,7 +320,7 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: isHeld(ordinal),
 				UnverifiedImport: unverified}
 			if x.GetKeepUntilMillis() == 0 {
-				v.DestroyedAtMillis = cmp.Or(registry.ItemDestroyedAt(rec, id.Ordinal), rec.GetDestroyedAtMillis())
+				v.DestroyedAtMillis = itemGoneAt(lineage, registry.Version{Record: rec, Ordinal: id.Ordinal})
 			}
 			if id.Ordinal <= len(items) {
 				it := &items[ordinal-1]
@@ -296,7 +335,7 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 			views = append(views, v)
 		}
 	}
-	return views, nil
+	return views, lineage.Err()
 }
 
 // shownItems returns the items of a record if the caller may see them and they can be read. An appraisal can be stopped without them.
