@@ -363,7 +363,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
 		Preservation: s.Preservation, Exclusions: s.Exclusions, ScanText: s.ScanText, ForgetCarriers: s.Offsite.ForgetCarriers,
 		Continuity: s.Continuity, Remainders: remainders,
-		CarryOpenings: func(ctx context.Context, rec *registrypb.Record) error { return s.Openings.Carry(ctx, rec) },
+		CarryOpenings: func(ctx context.Context, blocked, later *registrypb.Record) error {
+			return s.Openings.Carry(ctx, blocked, later)
+		},
 	})
 	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
 	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Info: s.Info, Units: s.Units, Volumes: s.Volumes}

@@ -37,15 +37,21 @@ type decision struct {
 
 // decisions returns the last decision on each item of a record, unless a stricter label or opinion, or a doubt about its pages, has ended it.
 func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
+	return s.decisionsOf(ctx, rec, knownDecisions{})
+}
+
+// decisionsOf is [Service.decisions] for a question that has read no record yet.
+func (s *Service) decisionsOf(ctx context.Context, rec *registrypb.Record, known knownDecisions) (map[int]*decision, error) {
 	if rec.GetTransferredAtMillis() == 0 { // an earlier opening waits for the archive's custody
 		return s.decisionsAfter(ctx, rec, nil)
 	}
-	return s.decisionsWith(ctx, rec, knownDecisions{})
+	known.byPosition = map[uint64]map[int]*decision{}
+	return s.decisionsWith(ctx, rec, known)
 }
 
 // decisionsWith is [Service.decisions] whoever has custody.
 func (s *Service) decisionsWith(ctx context.Context, rec *registrypb.Record, known knownDecisions) (map[int]*decision, error) {
-	if last, ok := known[rec.GetSeq()]; ok {
+	if last, ok := known.byPosition[rec.GetSeq()]; ok {
 		return last, nil
 	}
 	passed, err := s.passedOpenings(ctx, rec, known)
@@ -55,7 +61,7 @@ func (s *Service) decisionsWith(ctx context.Context, rec *registrypb.Record, kno
 
 	last, err := s.decisionsAfter(ctx, rec, passed)
 	if err == nil {
-		known[rec.GetSeq()] = last
+		known.byPosition[rec.GetSeq()] = last
 	}
 	return last, err
 }

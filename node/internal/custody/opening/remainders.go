@@ -10,6 +10,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/status/message"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -28,64 +29,117 @@ func (s *Service) remaindersOf(h held) (all []held, _ error) {
 	return all, lineage.Err()
 }
 
-// Carry registers for the items of a remainder the decisions that were in force for them before. A purge blanks those, so they cannot be
-// followed through the links. It leaves an item alone that has had a decision there, and so may be repeated.
-func (s *Service) Carry(ctx context.Context, remainder *registrypb.Record) error {
+// Carry registers for a later record the decisions that its items have from a blocked one, or through it. A purge blanks those, so they
+// cannot be followed through the links. It leaves an item alone that has had a decision there, and so may be repeated.
+func (s *Service) Carry(ctx context.Context, blocked, later *registrypb.Record) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
-	old, err := s.c.Ledger.State().BehindBlock(remainder.GetContinues()[0].GetOther())
-	if err != nil {
-		return err
+	find := s.inheritedDecisions
+	if later.GetRemainderOf() == blocked.GetNumber() {
+		find = s.movedDecisions
 	}
-	before, err := s.decisions(ctx, old)
+	before, err := find(ctx, blocked, later)
 	if err != nil || len(before) == 0 {
 		return err
 	}
 
-	decided, unread := map[int]bool{}, false
-	err = s.events.Each(remainder.GetSeq(), func(_ *registrypb.Event, d *decision, unopened error) {
+	unread := false
+	err = s.events.Each(later.GetSeq(), func(_ *registrypb.Event, d *decision, unopened error) {
 		unread = unread || unopened != nil
 		for _, ordinal := range d.Items {
-			decided[ordinal] = true
+			delete(before, ordinal)
 		}
 	})
 	if err != nil || unread { // that event may be a withdrawal
 		return err
 	}
 
-	lineage, carried := s.c.Ledger.State().Lineage(), map[*decision][]int{}
-	err = s.c.Lists.EachCurrent(ctx, old, func(c *itemlist.Current) error {
-		d, later := before[c.ID.Ordinal], lineage.Later(c.Version())
-		if d == nil || len(later) == 0 || later[0].Record.GetSeq() != remainder.GetSeq() || decided[later[0].Ordinal] {
-			return nil
+	// The reason was given for several items, and may quote a classified one.
+	reason := fmt.Sprintf("沿用原登记的决定 (carried over from) %s", blocked.GetNumber())
+	var carried []*decision
+	for _, ordinal := range slices.Sorted(maps.Keys(before)) {
+		d := before[ordinal]
+		at := slices.IndexFunc(carried, d.differsInItemsAlone)
+		if at < 0 {
+			at, carried = len(carried), append(carried, &decision{
+				State: d.State, Reason: reason, Inherited: d.Inherited, PagesWarned: d.PagesWarned, ScansEnded: d.ScansEnded, Versions: later.GetSeq(),
+			})
 		}
-		if d.State != stateOpened || d.reviewedDescription(c.Item) == c.Item { // else nobody has reviewed what the remainder shows
-			carried[d] = append(carried[d], later[0].Ordinal)
-		}
-		return lineage.Err()
-	})
-	if err != nil {
-		return err
+		carried[at].Items = append(carried[at].Items, ordinal)
 	}
 
-	for _, d := range slices.SortedFunc(maps.Keys(carried), func(a, b *decision) int { return carried[a][0] - carried[b][0] }) {
-		if err := s.carryOne(ctx, remainder, *d, carried[d]); err != nil {
+	for _, d := range carried {
+		if err := s.carryOne(ctx, later, *d); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Service) carryOne(ctx context.Context, remainder *registrypb.Record, d decision, ordinals []int) error {
-	note := message.New("note.opening_closed", "n", strconv.Itoa(len(ordinals)))
-	if d.State == stateOpened {
-		note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
+// differsInItemsAlone reports whether two decisions can be carried as one.
+func (d *decision) differsInItemsAlone(other *decision) bool {
+	return d.State == other.State && d.Inherited == other.Inherited && d.PagesWarned == other.PagesWarned && d.ScansEnded == other.ScansEnded
+}
+
+// movedDecisions returns those that were in force for the items of a remainder, by their new ordinals.
+func (s *Service) movedDecisions(ctx context.Context, blocked, remainder *registrypb.Record) (map[int]*decision, error) {
+	old, err := s.c.Ledger.State().BehindBlock(blocked.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	before, err := s.decisionsOf(ctx, old, knownDecisions{behindBlocks: true})
+	if err != nil || len(before) == 0 {
+		return nil, err
 	}
 
-	// The reason was given for several items, and may quote a classified one.
-	d.Reason = fmt.Sprintf("沿用原登记的决定 (carried over from) %s", remainder.GetRemainderOf())
-	d.Items, d.Corrections, d.Versions = ordinals, 0, remainder.GetSeq()
-	command, err := s.events.New(remainder.GetSeq(), d, ledger.SystemActor, note.Text)
+	lineage, moved := s.c.Ledger.State().Lineage(), map[int]*decision{}
+	return moved, s.c.Lists.EachCurrent(ctx, old, func(c *itemlist.Current) error {
+		d, later := before[c.ID.Ordinal], lineage.Later(c.Version())
+		if d == nil || len(later) == 0 || later[0].Record.GetSeq() != remainder.GetSeq() {
+			return nil
+		}
+		if d.State != stateOpened || d.reviewedDescription(c.Item) == c.Item { // else nobody has reviewed what the remainder shows
+			moved[later[0].Ordinal] = d
+		}
+		return lineage.Err()
+	})
+}
+
+// inheritedDecisions returns those that would be in force without the block, for the items that have a version in the blocked record.
+// It has no opening of a classified item.
+func (s *Service) inheritedDecisions(ctx context.Context, blocked, later *registrypb.Record) (map[int]*decision, error) {
+	all, err := s.decisionsOf(ctx, later, knownDecisions{behindBlocks: true})
+	if err != nil {
+		return nil, err
+	}
+
+	state := s.c.Ledger.State()
+	lineage, inherited := state.Lineage(), map[int]*decision{}
+	for ordinal, d := range all {
+		earlier := lineage.Earlier(registry.Version{Record: later, Ordinal: ordinal})
+		at := slices.IndexFunc(earlier, func(v registry.Version) bool { return v.Record.GetSeq() == blocked.GetSeq() })
+		if at < 0 || !registry.ItemInForce(later, ordinal) {
+			continue
+		}
+
+		_, spared, err := state.Spared(earlier[at])
+		if err != nil {
+			return nil, err
+		}
+		if spared || d.State != stateOpened {
+			inherited[ordinal] = d
+		}
+	}
+	return inherited, lineage.Err()
+}
+
+func (s *Service) carryOne(ctx context.Context, rec *registrypb.Record, d decision) error {
+	note := message.New("note.opening_closed", "n", strconv.Itoa(len(d.Items)))
+	if d.State == stateOpened {
+		note = message.New("note.opening_opened", "n", strconv.Itoa(len(d.Items)))
+	}
+
+	command, err := s.events.New(rec.GetSeq(), d, ledger.SystemActor, note.Text)
 	if err != nil {
 		return err
 	}

@@ -27,8 +27,11 @@ func (s *Service) versionsSeen(rec *registrypb.Record) uint64 {
 	return s.c.Ledger.State().Size()
 }
 
-// knownDecisions are those of the records that one question has read, by position.
-type knownDecisions map[uint64]map[int]*decision
+// knownDecisions are those of the records that one question has read.
+type knownDecisions struct {
+	byPosition   map[uint64]map[int]*decision
+	behindBlocks bool // blocked versions pass their openings on too
+}
 
 // passedOpenings returns the openings that a record's items have from their previous versions. What has happened to these items
 // themselves is not considered yet.
@@ -72,6 +75,12 @@ func isUnchanged(link *registrypb.ItemLink) bool {
 
 // openingsFrom is [Service.passedOpenings] for those of one earlier record. It reads the lists only if there are any.
 func (s *Service) openingsFrom(ctx context.Context, earlier, rec *registrypb.Record, ordinals map[int]int, known knownDecisions) (map[int]*decision, error) {
+	if known.behindBlocks {
+		var err error
+		if earlier, err = s.c.Ledger.State().BehindBlock(earlier.GetSeq()); err != nil {
+			return nil, err
+		}
+	}
 	if storage.NotDestroyed(earlier) != nil || !s.c.Ledger.State().Keeps(s.c.Node.Centre, earlier) {
 		return nil, nil
 	}

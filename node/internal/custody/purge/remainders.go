@@ -64,16 +64,24 @@ func (s *Service) move(ctx context.Context, p *registrypb.Purge) error {
 	return nil
 }
 
+// carrying names a blocked record and a later one by their positions.
+type carrying struct{ blocked, later uint64 }
+
+// carryOpenings keeps the decisions on opening that the later versions of a blocked record's items have from it.
 func (s *Service) carryOpenings(ctx context.Context, rec *registrypb.Record) error {
 	lineage := s.c.Ledger.State().Lineage()
-	for _, r := range lineage.Remainders(rec) {
-		if _, done := s.carried.Load(r.GetSeq()); done || r.GetRemainderOf() != rec.GetNumber() || r.GetDestroyedAtMillis() != 0 {
+	for _, later := range lineage.Later(registry.Version{Record: rec}) {
+		r := later.Record
+		key := carrying{rec.GetSeq(), r.GetSeq()}
+		isRemainder := r.GetRemainderOf() == rec.GetNumber() && r.GetDestroyedAtMillis() == 0
+		if _, done := s.carried.Load(key); done || !isRemainder && !registry.MayHaveItemsInForce(r) {
 			continue
 		}
-		if err := s.c.CarryOpenings(ctx, r); err != nil {
+
+		if err := s.c.CarryOpenings(ctx, rec, r); err != nil {
 			return err
 		}
-		s.carried.Store(r.GetSeq(), true)
+		s.carried.Store(key, true)
 	}
 	return lineage.Err()
 }

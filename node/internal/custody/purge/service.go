@@ -62,8 +62,8 @@ type Config struct {
 	Continuity   *continuity.Service
 	Remainders   *remainder.Service
 
-	// CarryOpenings gives a remainder the decisions on opening that its items have had.
-	CarryOpenings  func(ctx context.Context, remainder *registrypb.Record) error
+	// CarryOpenings gives a later record, such as a remainder, the decisions on opening that its items have from a blocked one.
+	CarryOpenings  func(ctx context.Context, blocked, later *registrypb.Record) error
 	ForgetCarriers func() // drops decrypted carrier reports, whose faults may name files
 }
 
@@ -76,7 +76,7 @@ type Service struct {
 	c     Config
 	asked map[string]request // by block; only the job that orders uses it
 
-	carried sync.Map // positions of the remainders that have got their openings since the start
+	carried sync.Map // has each [carrying] that is done since the start
 
 	mu    sync.Mutex       // guards waits, held for an instant
 	waits map[uint64]error // why an approved purge is not ordered yet, by the record's position
