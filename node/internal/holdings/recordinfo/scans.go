@@ -104,7 +104,8 @@ func lastScanChange(state *registry.State, rec *registrypb.Record, isAmong func(
 // IsScan reports whether a batch is that of new scans.
 func IsScan(batch string) bool { return strings.HasPrefix(batch, scanBatch) }
 
-// ScanOf returns what [MarkScans] has noted as the registry keeps it, or nil for any other submission.
+// ScanOf returns what [MarkScans] has noted as the registry keeps it, or nil for any other submission. Scans follow their items out of a
+// blocked record.
 func ScanOf(state *registry.State, sub *intake.Submission) (*registrypb.ScanOf, error) {
 	number, ok := strings.CutPrefix(sub.Batch, scanBatch)
 	at := slices.IndexFunc(sub.Records[0].Metadata, func(e intake.Element) bool { return e.Name == scannedElement })
@@ -124,7 +125,28 @@ func ScanOf(state *registry.State, sub *intake.Submission) (*registrypb.ScanOf, 
 		}
 		x.Ordinals = append(x.Ordinals, uint32(ordinal))
 	}
-	return x, nil
+	return sparedScans(state, original, x)
+}
+
+// sparedScans returns where a block has left the items of some scans. The scans stay with the blocked record unless all these items are
+// in one other record, in the same order.
+func sparedScans(state *registry.State, original *registrypb.Record, x *registrypb.ScanOf) (*registrypb.ScanOf, error) {
+	moved := &registrypb.ScanOf{}
+	for i, ordinal := range x.GetOrdinals() {
+		v, spared, err := state.Spared(registry.Version{Record: original, Ordinal: int(ordinal)})
+		if err != nil {
+			return nil, err
+		}
+		if !spared || i > 0 && v.Record.GetSeq() != moved.GetSeq() {
+			return x, nil
+		}
+		moved.Seq, moved.Ordinals = v.Record.GetSeq(), append(moved.Ordinals, uint32(v.Ordinal))
+	}
+
+	if !slices.IsSorted(moved.GetOrdinals()) {
+		return x, nil
+	}
+	return moved, nil
 }
 
 // NotOwnScan refuses the officer who has submitted new scans: their acceptance is the word of the second.
