@@ -84,7 +84,8 @@ func (c *Codes) Holder(ctx context.Context, claim Claim, code string) (found Hol
 		if err != nil {
 			return found, err
 		}
-		if rec.GetEnded() != nil && !registry.PartlyInForce(rec) || c.convertsOriginal(claim, rec) {
+		hasNoItems := rec.GetDestroyedAtMillis() != 0 || rec.GetEnded() != nil && !registry.PartlyInForce(rec)
+		if hasNoItems || c.convertsOriginal(claim, rec) {
 			continue
 		}
 
