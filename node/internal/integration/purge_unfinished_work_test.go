@@ -7,6 +7,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/nodepb"
@@ -121,6 +122,25 @@ func TestAWaitingScanOutlivesThePurgeOfAnotherItem(t *testing.T) {
 	if phase, x := c.acceptScan(neighbour, nil), c.show(c.id(2)); phase != intake.Registered || len(x.GetScans()) != 1 {
 		t.Errorf("the neighbour's scan is %s, and the item is %v", phase, x)
 	}
+}
+
+func TestScansOutliveTheCancelledImportOfARemainder(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := workedOn(t)
+	h.scanNewest(false, "附图", "", "末页") // these move into a remainder of their own
+	p := purging{h.Centre, t, h.newest()}
+	must(t, p.block(1), p.approve(false, 1))
+	p.awaitOrders()
+	h.awaitLists()
+	h.plan(h.id)
+
+	h.cancel(false)
+	h.again()
+	if h.newest().GetRemainderOf() != "" {
+		t.Fatal("the items are not imported again")
+	}
+	h.wantNewest(secondWorkedOn, thirdWorkedOn+" 末页.txt")
 }
 
 func TestAPurgedRecordHoldsNoCodes(t *testing.T) {

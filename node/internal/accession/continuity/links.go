@@ -72,6 +72,7 @@ func joinRuns(links []*registrypb.ItemLink) (runs []*registrypb.ItemLink) {
 // have cancelled by itself was wrong, and a lost one would keep its item from every reader.
 func (s *Service) cancelledScans(links []*registrypb.ItemLink) (seqs []uint64, _ error) {
 	state, seen := s.c.Ledger.State(), map[uint64]bool{}
+	lineage := state.Lineage()
 	for _, l := range links {
 		if l.GetGuessed() || l.GetCopied() || seen[l.GetOther()] {
 			continue
@@ -82,16 +83,19 @@ func (s *Service) cancelledScans(links []*registrypb.ItemLink) (seqs []uint64, _
 		if err != nil {
 			return nil, err
 		}
-		for _, seq := range earlier.GetScans() {
-			scans, err := state.BehindBlock(seq)
+		for _, x := range lineage.Scans(earlier) { // those of a remainder may have been made before it
+			if !x.Own {
+				continue
+			}
+			scans, err := state.BehindBlock(x.Record.GetSeq())
 			if err != nil {
 				return nil, err
 			}
 			if s.c.CancelledWithImport(scans) && scans.GetDestroyedAtMillis() == 0 && !registry.Lost(scans) {
-				seqs = append(seqs, seq)
+				seqs = append(seqs, scans.GetSeq())
 			}
 		}
 	}
 	slices.Sort(seqs)
-	return seqs, nil
+	return slices.Compact(seqs), lineage.Err()
 }
