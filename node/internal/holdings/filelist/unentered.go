@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
@@ -209,14 +208,15 @@ func (f *Lists) correctedKeys(ctx context.Context, seq uint64) (keys []digest.Di
 		return nil, err
 	}
 
-	err = f.lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {
+	corrected, err := f.lists.FindCorrected(ctx, rec)
+	if err != nil && (registry.Lost(rec) || isGone(ctx, err)) {
+		return nil, nil
+	}
+
+	for _, now := range corrected {
 		if codes := codeHistory(now.Item); codes[0] != codes[len(codes)-1] && now.Item.Code != "" {
 			keys = append(keys, keysOf(now.Item.Code)...)
 		}
-		return nil
-	})
-	if err != nil && (registry.Lost(rec) || isGone(ctx, err)) {
-		return nil, nil
 	}
 	return keys, err
 }

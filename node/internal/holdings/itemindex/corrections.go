@@ -17,8 +17,10 @@ import (
 // Corrected items are changed in place, which keeps their text, and keeps the record's other items searchable.
 
 // correctionSchema is added to an index of any schema. It has the records that are to be read again: see [writer.refresh].
+// only_corrected counts like root, but only a record's own corrections. While the two agree, nothing else has changed its rows.
 const correctionSchema = `
 CREATE TABLE IF NOT EXISTS corrected (seq INTEGER PRIMARY KEY, root INTEGER NOT NULL, due INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS only_corrected (seq INTEGER PRIMARY KEY, root INTEGER NOT NULL);
 `
 
 func (w *writer) noteCorrections(s span) error {
@@ -26,6 +28,8 @@ func (w *writer) noteCorrections(s span) error {
 		if !slices.Contains(s.centres, list.GetAuthority()) {
 			continue
 		}
+		w.exec("INSERT OR REPLACE INTO only_corrected SELECT ?1, 0 WHERE ?1 NOT IN (SELECT seq FROM corrected)", list.GetRecord())
+		w.exec("UPDATE only_corrected SET root = root + 1 WHERE seq = ?", list.GetRecord())
 		w.exec("INSERT INTO corrected VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET root = root + 1, due = 0", list.GetRecord())
 		if len(list.GetClosed()) > 0 { // the conversion of a neighbour may have their pages
 			w.refreshRenditions(keyOf(list.GetRecord(), 0), keyOf(list.GetRecord(), maxOrdinal))
@@ -63,6 +67,15 @@ func (x *Index) WaitingCorrections(ctx context.Context, now time.Time, limit int
 	})
 }
 
+// IsOnlyCorrected reports whether a record waits for its own corrections alone, so that the rows of its other items are right.
+func (x *Index) IsOnlyCorrected(ctx context.Context, list List) (bool, error) {
+	return view(ctx, x, func(tx *sql.Tx) (only bool, _ error) {
+		err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM only_corrected JOIN corrected USING (seq, root) WHERE seq = ? AND root = ?)",
+			list.Record, list.Root).Scan(&only)
+		return only, err
+	})
+}
+
 // Correct takes a record off those that wait to be read again. items are its rows by ordinal.
 func (x *Index) Correct(ctx context.Context, list List, items map[int]Row) error {
 	left := slices.Sorted(maps.Keys(items))
@@ -75,6 +88,7 @@ func (x *Index) Correct(ctx context.Context, list List, items map[int]Row) error
 			}
 			if done = len(left) == 0; done {
 				w.exec("DELETE FROM corrected WHERE seq = ? AND root = ?", list.Record, list.Root)
+				w.exec("DELETE FROM only_corrected WHERE seq = ?1 AND ?1 NOT IN (SELECT seq FROM corrected)", list.Record)
 			}
 			return nil
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 // scannedIn05 returns an index of release 0.5 that has an item and its replacing scan as two hits, and the rows that they are to get.
@@ -80,5 +81,39 @@ func TestItemKeepsNothingOfAClosedScan(t *testing.T) {
 		if content, err := os.ReadFile(name); err != nil || bytes.Contains(content, []byte("正确")) || bytes.Contains(content, []byte("rescanned")) {
 			t.Errorf("%s has the text or the name of the blocked scan: %v", name, err)
 		}
+	}
+}
+
+func TestOnlyOwnCorrectionsSpareTheOtherRows(t *testing.T) {
+	t.Parallel()
+	a := newArchive(t)
+	seq := a.register(finance, item.Item{Title: "章程", Files: a.file("a.txt", "正文")})
+	a.fill()
+
+	correct := func(w *writer) error {
+		return w.noteCorrections(span{centres: []string{"330100"}, corrected: []*registrypb.Corrections{{Authority: "330100", Record: seq}}})
+	}
+	appraise := func(w *writer) error { w.refreshRecord(seq); return nil }
+
+	for i, tt := range []struct {
+		changes []func(*writer) error
+		want    bool
+	}{
+		{[]func(*writer) error{correct}, true},
+		{[]func(*writer) error{appraise}, false},
+		{[]func(*writer) error{correct, correct}, true},
+		{[]func(*writer) error{appraise, correct}, false},
+		{[]func(*writer) error{correct, appraise, correct}, false},
+	} {
+		for _, change := range tt.changes {
+			a.must(a.update(t.Context(), change))
+		}
+		lists, err := a.WaitingCorrections(t.Context(), time.Now(), 10)
+		a.must(err)
+
+		if only, err := a.IsOnlyCorrected(t.Context(), lists[0]); only != tt.want || err != nil {
+			t.Errorf("after the changes of case %d, only corrected is %t, %v", i, only, err)
+		}
+		a.must(a.Correct(t.Context(), lists[0], nil))
 	}
 }

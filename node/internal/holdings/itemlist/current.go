@@ -3,6 +3,7 @@ package itemlist
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"dengbei/node/internal/holdings/pagemerge"
@@ -126,6 +127,15 @@ func (l *Lists) FindCurrent(ctx context.Context, rec *registrypb.Record, ordinal
 		all = append(all, c)
 	}
 	return all, nil
+}
+
+// FindCorrected returns the items that the record's own corrections have changed. It reads no other, so a long record costs no more.
+func (l *Lists) FindCorrected(ctx context.Context, rec *registrypb.Record) ([]*Current, error) {
+	history, err := l.History(rec.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	return l.FindCurrent(ctx, rec, slices.Sorted(maps.Keys(history.Corrected))...)
 }
 
 // EachCurrent is [Lists.Each] for the items as they are now. Their entries give no proofs.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/status/message"
 	"dengbei/registry/inspection/delivery"
@@ -137,6 +139,12 @@ func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, e
 		return shared, nil
 	}
 
+	// A correction changes no file and no range of pages, so a record that shares none is not read again for it.
+	uncorrected := l.withoutCorrections(version, now)
+	if shared, ok := l.sharing.get(uncorrected); ok && len(shared) == 0 {
+		return shared, nil
+	}
+
 	shared, first, replaced := Sharing{}, map[string]Holder{}, replacedPages{}
 	err := l.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		h := holderOf(id.Ordinal, it)
@@ -159,8 +167,21 @@ func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, e
 	}
 
 	replaced.addTo(shared, first)
+	if len(shared) == 0 {
+		version = uncorrected
+	}
 	l.sharing.put(version, shared)
 	return shared, nil
+}
+
+// withoutCorrections returns the version that a list would have without its record's own corrections.
+func (l *Lists) withoutCorrections(version listVersion, rec *registrypb.Record) listVersion {
+	if rec.GetCorrections() != 0 {
+		rec = proto.CloneOf(rec)
+		rec.Corrections = 0
+		version.corrections = recordinfo.LastCorrection(l.ledger.State(), l.keys, rec)
+	}
+	return version
 }
 
 // listCache keeps what follows from the lists that were used last, which is asked for again with each page and each item.

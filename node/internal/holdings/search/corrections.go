@@ -13,6 +13,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 func (s *Service) followAppraisals(ctx context.Context) error {
@@ -68,7 +69,7 @@ func (s *Service) currentRows(ctx context.Context, list itemindex.List) (map[int
 	}
 
 	items, lost := map[int]itemindex.Row{}, false
-	err = s.eachIndexed(ctx, rec, func(id item.ID, it itemindex.Row) error {
+	err = s.eachChanged(ctx, list, rec, func(id item.ID, it itemindex.Row) error {
 		items[id.Ordinal], lost = it, lost || itemlist.HasLostCorrection(&it.Item)
 		return nil
 	})
@@ -79,4 +80,22 @@ func (s *Service) currentRows(ctx context.Context, list itemindex.List) (map[int
 		s.cfg.Incidents.Raise(alarm.Lost, message.New("correction.lost", "record", rec.GetNumber()), nil)
 	}
 	return items, err
+}
+
+// eachChanged is [Service.eachIndexed] for a record that is read again. After corrections alone it visits only the corrected items.
+func (s *Service) eachChanged(ctx context.Context, list itemindex.List, rec *registrypb.Record, visit func(item.ID, itemindex.Row) error) error {
+	onlyCorrected, err := s.cfg.Index.IsOnlyCorrected(ctx, list)
+	if err != nil {
+		return err
+	}
+	if !onlyCorrected {
+		return s.eachIndexed(ctx, rec, visit)
+	}
+
+	corrected, err := s.cfg.Lists.FindCorrected(ctx, rec)
+	asRow := s.asRows(rec, visit)
+	for i := 0; i < len(corrected) && err == nil; i++ {
+		err = asRow(corrected[i])
+	}
+	return err
 }

@@ -145,11 +145,16 @@ func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) 
 
 // eachIndexed gives visit the items of a record as the index holds them.
 func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit func(item.ID, itemindex.Row) error) error {
+	return s.cfg.Lists.EachCurrent(ctx, rec, s.asRows(rec, visit))
+}
+
+// asRows passes the items of a record on as the index has them.
+func (s *Service) asRows(rec *registrypb.Record, visit func(item.ID, itemindex.Row) error) func(*itemlist.Current) error {
 	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
 	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
 	public := err == nil && hidden.Fields[keyring.SealedLabel] == intake.SecrecyPublic
 
-	return s.cfg.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+	return func(c *itemlist.Current) error {
 		row := itemindex.Row{Item: *c.Description}
 		row.Files, row.Restricted = c.Item.Files, row.Restricted || !public
 
@@ -165,5 +170,5 @@ func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit
 			row.Rendition = row.Rendition || replaced && len(c.Renditions.Scans()) == 0 // replaced pages never become an item
 		}
 		return visit(c.ID, row)
-	})
+	}
 }
