@@ -55,7 +55,7 @@ func withdrawnAmong(old, later *registrypb.Record, items []*registrypb.ItemRange
 }
 
 // undoAmendment brings back the items that a cancelled amendment has taken out of the holdings. One whose earlier or later version was
-// destroyed keeps its link, and stays out.
+// destroyed keeps its link, and stays out. So does one that would reach the archive without a transfer, since custody goes by record.
 func (t *tx) undoAmendment(r *registrypb.Record) {
 	if !isCancelledAmendment(r) {
 		return
@@ -63,7 +63,8 @@ func (t *tx) undoAmendment(r *registrypb.Record) {
 
 	for _, seq := range linkedRecords(r.GetContinues()) {
 		old := t.record(seq)
-		if old.GetDestroyedAtMillis() != 0 {
+		wouldChangeCustody := TransferredInPart(old) && r.GetTransferredAtMillis() == 0
+		if old.GetDestroyedAtMillis() != 0 || wouldChangeCustody {
 			continue
 		}
 
@@ -76,7 +77,7 @@ func (t *tx) undoAmendment(r *registrypb.Record) {
 			for i := range link.GetCount() {
 				earlier, later := int(link.GetFirst()+i), int(link.GetOtherFirst()+i)
 				isDestroyed := ItemDestroyedAt(old, earlier) != 0 || ItemDestroyedAt(r, later) != 0
-				if isDestroyed || inRanges(old.GetWithdrawnBefore(), earlier) {
+				if isDestroyed || InRanges(old.GetWithdrawnBefore(), earlier) {
 					staying = appendItem(staying, link, i)
 				} else {
 					undone = appendItem(undone, link, i)

@@ -39,8 +39,8 @@ func TestLeftOutItemsStayInForceUntilWithdrawn(t *testing.T) {
 	c.Records[0].Amendment.LeftOut = itemRanges(4, 6, 1, 2)
 	l.want("ranges out of order", ErrMalformed, started, c)
 	c.Records[0].Amendment.LeftOut = itemRanges(1, 2, 4, 6)
-	if got := levelOf(cmd(started, c)); got != leftOutLevel {
-		t.Errorf("level = %d; want %d", got, leftOutLevel)
+	if got := levelOf(cmd(started, c)); got != remainingLevel {
+		t.Errorf("level = %d; want %d", got, remainingLevel)
 	}
 	l.done(cmd(started, c), cmd(started, amending("by an earlier release", 3, first[1])))
 	inForce(0, 1, 2, 4, 5, 6)

@@ -55,8 +55,8 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetPutTransferStep().GetWithLeftOut() {
 		return leftOutTransferLevel
 	}
-	if usesLeftOut(c) {
-		return leftOutLevel
+	if usesRemainingItems(c) {
+		return remainingLevel
 	}
 	if usesBreakIns(c) {
 		return breakInLevel

@@ -16,8 +16,7 @@ type Scans struct {
 
 // Counts reports whether the scan at a place, from 1, is neither cancelled nor destroyed. It may be blocked.
 func (s Scans) Counts(place int) bool {
-	kept := s.Record.GetEnded() == nil || ItemLeftOut(s.Record, place)
-	return kept && s.Record.GetDestroyedAtMillis() == 0 && ItemDestroyedAt(s.Record, place) == 0
+	return !ItemEnded(s.Record, place) && s.Record.GetDestroyedAtMillis() == 0 && ItemDestroyedAt(s.Record, place) == 0
 }
 
 // Scans returns the records with new scans of a record's items or of their earlier versions, oldest first, also those that have ended.
@@ -73,7 +72,7 @@ func (l *Lineage) TakesScan(v Version) bool {
 		r := x.Record
 		return r.GetDestroyedAtMillis() == 0 && !r.GetExpired() && r.GetSeries() == "" && !Blocked(r) && ItemDestroyedAt(r, x.Ordinal) == 0
 	}
-	return isKept(v) && isKept(last) && (last.Record.GetEnded() == nil || ItemLeftOut(last.Record, last.Ordinal))
+	return isKept(v) && isKept(last) && !ItemEnded(last.Record, last.Ordinal)
 }
 
 // Scanned returns the version that a scan belongs to now, or one for each scan of its record.

@@ -131,7 +131,7 @@ func (t *tx) checkLinks(authority string, submission []byte, seq uint64, previou
 		if !ok || other >= seq || !t.answersFor(authority, old) {
 			return refuse(RejectUnknownRecord, "submission %x continues position %d", submission, other)
 		}
-		if !mayLeaveOut(&registrypb.Record{}, rangesOfLinks(continuedWith(old, seq, x.GetLinks()))) {
+		if !areAscendingAndApart(rangesOfLinks(continuedWith(old, seq, x.GetLinks()))) {
 			return refuse(RejectStaleManifest, "submission %x continues items of %s that have a later version", submission, old.GetNumber())
 		}
 	}
@@ -153,7 +153,7 @@ func (t *tx) checkSubmittedLinks(c *registrypb.RegisterSubmission) Result {
 	}
 
 	for _, seq := range linkedRecords(all) {
-		if !mayLeaveOut(&registrypb.Record{}, rangesOfLinks(continuedWith(t.record(seq), t.meta.size, all))) {
+		if !areAscendingAndApart(rangesOfLinks(continuedWith(t.record(seq), t.meta.size, all))) {
 			return refuse(RejectMalformed, "submission %x continues an item of position %d twice", c.GetSubmission(), seq)
 		}
 	}

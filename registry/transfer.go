@@ -111,6 +111,11 @@ func StillTransferable(r *registrypb.Record, in *registrypb.TransferredRecord) e
 	return mayChangeCustody(r, in.GetLeftOut()).Err()
 }
 
+// TransferredInPart reports whether a record had ended when it was transferred, so that only its remaining items were.
+func TransferredInPart(r *registrypb.Record) bool {
+	return r.GetEnded() != nil && r.GetEnded().GetAtMillis() <= r.GetTransferredAtMillis()
+}
+
 // mayChangeCustody decides about some left-out items of a record or, without any, about all of it.
 func mayChangeCustody(r *registrypb.Record, leftOut []*registrypb.ItemRange) Result {
 	if Blocked(r) {
@@ -121,6 +126,9 @@ func mayChangeCustody(r *registrypb.Record, leftOut []*registrypb.ItemRange) Res
 	}
 	if len(withoutRanges(leftOut, r.GetLeftOut())) > 0 {
 		return refuse(RejectTransferState, "items of record %s were withdrawn", r.GetNumber())
+	}
+	if HasUndone(r) && len(withoutRanges(r.GetLeftOut(), leftOut)) > 0 {
+		return refuse(RejectTransferState, "items of record %s have come back", r.GetNumber())
 	}
 	return Result{}
 }

@@ -131,6 +131,49 @@ func TestCustodyIsSignedAndNeedsLevel4(t *testing.T) {
 	}
 }
 
+// signedTransferOfAPart takes the remaining items of the first record as far as the unit's signature, and returns the acceptance.
+func (l *log) signedTransferOfAPart(name string) *registrypb.TransferStep {
+	opened, signed, accepted := testTransferStep(name, 1, TransferOpened), testTransferStep(name, 4, TransferSigned), testTransferStep(name, 5, TransferComplete)
+	if opened.WithLeftOut = true; levelOf(cmd(started, opened)) != 8 {
+		l.t.Error("members of level 7 would get the command")
+	}
+	l.done(cmd(started, opened), cmd(started, testTransferStep(name, 2, TransferInspecting)), cmd(started, testTransferStep(name, 3, TransferInspected)))
+
+	statement := TransferStatement(must(l.s.Transfer(shangcheng, signed.GetId()))(l.t))
+	signed.UnitSignature, accepted.Signature = ed25519.Sign(testKey("registrant", seriesUnit), statement), sayAs(shangcheng, statement)
+	l.done(cmd(started, signed))
+	return accepted
+}
+
+func TestNoCancellationGivesTheArchiveItemsWithoutATransfer(t *testing.T) {
+	// The amendment replaces the third item, and the other two are about to be transferred.
+	begin := func() (l *log, acceptance *registrypb.TransferStep, cancel func()) {
+		l = newLog(t, testNetwork()...)
+		first := l.apply(cmd(started, testSubmission("s", 2, 1)))[0].Records[0]
+		l.done(testCustody(t, l.s, started, CustodyAtRegistration)...)
+		amendment := l.apply(cmd(started, continuing("amendment", 2, first, itemRanges(1, 2), sureLink(first.Seq, 1, 3, 1))))[0].Records[0]
+		return l, l.signedTransferOfAPart("a"), func() {
+			l.done(cmd(started, testPreparation(amendment, "a")), cmd(started, testCancellation(amendment, "a", "b")))
+		}
+	}
+
+	l, acceptance, cancel := begin()
+	l.done(cmd(started, acceptance))
+	cancel()
+	if !l.version(0, 1).InForce() || l.version(0, 3).InForce() {
+		t.Errorf("the archive has the items %v; want the two that were transferred", RemainingItems(l.version(0, 0).Record))
+	}
+
+	l, acceptance, cancel = begin()
+	cancel()
+	l.want("a form without the item that has come back", ErrTransferState, started, acceptance)
+	l.done(cmd(started, testTransferStep("a", 5, TransferWithdrawn)))
+	l.done(cmd(started, l.signedTransferOfAPart("b")))
+	if !l.version(0, 3).InForce() {
+		t.Error("the item that has come back was not transferred with the others")
+	}
+}
+
 func TestTransferOfLeftOutItems(t *testing.T) {
 	l := newLog(t, testNetwork()...)
 	amendment := amending("amendment", 2, l.apply(cmd(started, testSubmission("s", 2, 1)))[0].Records[0])
@@ -138,25 +181,12 @@ func TestTransferOfLeftOutItems(t *testing.T) {
 	l.done(append(testCustody(t, l.s, started, CustodyAtRegistration), cmd(started, amendment))...)
 	l.want("the released command", ErrSuperseded, started, testTransferStep("a", 1, TransferOpened))
 
-	acceptance := func(name string) *registrypb.TransferStep {
-		opened, signed, accepted := testTransferStep(name, 1, TransferOpened), testTransferStep(name, 4, TransferSigned), testTransferStep(name, 5, TransferComplete)
-		if opened.WithLeftOut = true; levelOf(cmd(started, opened)) != 8 {
-			t.Error("members of level 7 would get the command")
-		}
-		l.done(cmd(started, opened), cmd(started, testTransferStep(name, 2, TransferInspecting)), cmd(started, testTransferStep(name, 3, TransferInspected)))
-
-		statement := TransferStatement(must(l.s.Transfer(shangcheng, signed.GetId()))(t))
-		signed.UnitSignature, accepted.Signature = ed25519.Sign(testKey("registrant", seriesUnit), statement), sayAs(shangcheng, statement)
-		l.done(cmd(started, signed))
-		return accepted
-	}
-
-	outdated := acceptance("a")
+	outdated := l.signedTransferOfAPart("a")
 	l.done(cmd(started, testLeftOut(shangcheng, 0, true, 2, 2)))
 	l.want("after the withdrawal of an item", ErrTransferState, started, outdated)
 
 	l.done(cmd(started, testTransferStep("a", 5, TransferWithdrawn)))
-	l.done(cmd(started, acceptance("b")))
+	l.done(cmd(started, l.signedTransferOfAPart("b")))
 	if must(l.s.RecordBySeq(0))(t).GetTransferredAtMillis() == 0 {
 		t.Error("the superseded record is not in the archive's custody")
 	}

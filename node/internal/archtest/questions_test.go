@@ -71,6 +71,15 @@ func whatIsAnItem() question {
 	}
 }
 
+func isAnItemInForce() question {
+	return question{
+		answer: "registry.ItemInForce, ItemEnded or RemainingItems",
+		home:   "registry/",
+		raw:    []string{"ItemLeftOut", "rec.GetLeftOut", "record.GetLeftOut", "old.GetLeftOut", "Record.GetLeftOut", "GetRecord.GetLeftOut"},
+		others: map[string]string{"node/console/internal/routine/disposal_items.go": "what does the due list say"},
+	}
+}
+
 func doesOneSyncSuffice() question {
 	return question{
 		answer: "durable.TrySyncfs or durable.SyncfsSuffices",
@@ -116,7 +125,7 @@ func (q question) uses(s source) (positions []string) {
 }
 
 func TestEachQuestionHasOneAnswer(t *testing.T) {
-	for _, q := range []question{whoHasACopy(), whereIsAFile(), whatIsAnItem(), doesOneSyncSuffice()} {
+	for _, q := range []question{whoHasACopy(), whereIsAFile(), whatIsAnItem(), isAnItemInForce(), doesOneSyncSuffice()} {
 		for _, s := range sources(t) {
 			switch uses := q.uses(s); {
 			case q.home != "" && strings.HasPrefix(s.path, q.home):

@@ -178,7 +178,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 		CancelledWithImport: func(rec *registrypb.Record) bool { return s.Records.IsCancelledWithImport(rec) },
 	})
 	s.Amendments = amendment.New(amendment.Config{
-		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Continuity: s.Continuity,
+		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Continuity: s.Continuity,
 		Quarantine: p.Quarantine, Issuer: func(unit string) (string, error) { return s.Units.Issuer(unit) },
 	})
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{

@@ -66,7 +66,7 @@ func (s *Service) holdsScanned(o recordinfo.Original) (held bool) {
 
 // holdsOnlyLeftOut reports whether a record was superseded when its unit transferred it, so that the replaced items stayed the unit's.
 func (s *Service) holdsOnlyLeftOut(rec *registrypb.Record) bool {
-	return rec.GetEnded() != nil && rec.GetEnded().GetAtMillis() <= rec.GetTransferredAtMillis() && !s.isArchive(registry.CurrentUnit(rec))
+	return registry.TransferredInPart(rec) && !s.isArchive(registry.CurrentUnit(rec))
 }
 
 // isStaff reports whether a caller works with this archive's holdings.

@@ -1,11 +1,9 @@
-// Package amendment keeps an amendment from hiding items. It compares the amendment with the record that it supersedes, has the registry keep
-// in force what it leaves out, and lets two officers withdraw that.
+// Package amendment keeps an amendment from hiding items. It shows what the amendment does to the record that it supersedes, and lets two
+// officers withdraw the items that remain there.
 package amendment
 
 import (
-	"context"
 	"crypto/rand"
-	"log/slog"
 	"strconv"
 
 	"dengbei/chunkstore/digest"
@@ -13,12 +11,10 @@ import (
 	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -26,34 +22,25 @@ import (
 
 // Config is what a [Service] works with.
 type Config struct {
-	Centre       string
-	Log          *slog.Logger
-	Keys         *keyring.Keys
-	Ledger       *ledger.Ledger
-	Outbox       *ledger.Outbox
-	Repositories *storage.Repositories
-	Continuity   *continuity.Service
-	Quarantine   *intake.Quarantine
-	Issuer       func(unit string) (string, error) // the officer who has issued a unit's first key, or ""
+	Centre     string
+	Keys       *keyring.Keys
+	Ledger     *ledger.Ledger
+	Outbox     *ledger.Outbox
+	Continuity *continuity.Service
+	Quarantine *intake.Quarantine
+	Issuer     func(unit string) (string, error) // the officer who has issued a unit's first key, or ""
 }
 
-// Service compares amendments and registers what they leave out. It is safe for concurrent use.
-type Service struct {
-	c Config
-
-	nextNotice uint64 // the position from which on the job has not looked at notices; only the job uses it
-}
+// Service signs and compares amendments. It is safe for concurrent use.
+type Service struct{ c Config }
 
 // New returns the service.
 func New(c Config) *Service { return &Service{c: c} }
 
-// sealedDeferred is the sealed field of an amendment in which releases 0.5 and 0.6 kept its left-out items beside an older member.
-const sealedDeferred = "left_out"
-
 // What becomes of left-out items. The values are public: add, never rename.
 const (
 	outcomeStay   = "stay"
-	outcomeReturn = "return" // see [Service.KeepDeferred]
+	outcomeReturn = "return" // see [continuity.Service.AwaitsRemaining]
 	outcomeLeave  = "leave"
 )
 
@@ -104,7 +91,7 @@ func (s *Service) Sign(keys *keyring.SigningKeys, id digest.Digest, sub *intake.
 	out := &registrypb.Amendment{Number: old.GetNumber(), Seq: old.GetSeq(), Seed: make([]byte, tlog.SeedSize)}
 	rand.Read(out.Seed)
 	if outcomeFor(old) == outcomeStay {
-		out.LeftOut = staying(c)
+		out.LeftOut = c.Remaining()
 	}
 	statement := tlog.SupersessionStatement(network.GetOrigin(), old.GetNumber(), old.GetSeq(), id.Hex()+"/"+strconv.Itoa(ordinal))
 	out.Signature, err = keys.SignFor(state, state.Size(), statement)
@@ -122,19 +109,4 @@ func (s *Service) amendedBy(sub *intake.Submission, ordinal int) (*registrypb.Re
 		return nil, err
 	}
 	return state.MayAmend(registrant, sub.Records[ordinal].Amends)
-}
-
-func commandOf(c *registrypb.ChangeLeftOut) *registrypb.Command {
-	return &registrypb.Command{Kind: &registrypb.Command_ChangeLeftOut{ChangeLeftOut: c}}
-}
-
-// register signs a change as this centre's authority, and proposes it.
-func (s *Service) register(ctx context.Context, c *registrypb.ChangeLeftOut) (err error) {
-	c.Authority = s.c.Centre
-	c.Signature, err = s.c.Keys.SignNow(s.c.Ledger.State(), func(origin string) []byte { return registry.LeftOutStatement(origin, c) })
-	if err != nil {
-		return err
-	}
-	_, err = s.c.Ledger.ProposeOne(ctx, commandOf(c))
-	return err
 }

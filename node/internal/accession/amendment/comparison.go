@@ -1,14 +1,12 @@
 package amendment
 
 import (
-	"math"
 	"slices"
 
 	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
-	"dengbei/registry/registrypb"
 )
 
 // The kinds of a difference. They are public: add, never rename.
@@ -104,41 +102,6 @@ func differenceOf(stated, described *item.Item, pairs []continuity.Pair) differe
 	scans, conflict := best.KeptScans(stated)
 	d.scans, d.filesConflict = len(scans), conflict
 	return d
-}
-
-// staying returns the items that stay in force in the amended record.
-func staying(c *continuity.Continuation) []*registrypb.ItemRange {
-	if c.Uncompared != nil {
-		return allItems()
-	}
-
-	replaced := map[*continuity.Earlier]bool{}
-	for _, p := range c.Pairs {
-		replaced[p.Earlier] = replaced[p.Earlier] || p.Replaces
-	}
-	var ordinals []int
-	for _, e := range c.Amended {
-		if !replaced[e] {
-			ordinals = append(ordinals, e.Ordinal)
-		}
-	}
-	return rangesOf(ordinals)
-}
-
-func allItems() []*registrypb.ItemRange {
-	return []*registrypb.ItemRange{{First: 1, Last: math.MaxUint32}}
-}
-
-// rangesOf takes ascending ordinals.
-func rangesOf(ordinals []int) (ranges []*registrypb.ItemRange) {
-	for _, ordinal := range ordinals {
-		if n := len(ranges); n > 0 && uint32(ordinal)-ranges[n-1].GetLast() <= 1 {
-			ranges[n-1].Last = uint32(ordinal)
-		} else {
-			ranges = append(ranges, &registrypb.ItemRange{First: uint32(ordinal), Last: uint32(ordinal)})
-		}
-	}
-	return ranges
 }
 
 // files returns those that are left out, then the changed or renamed ones, then the added ones.

@@ -135,9 +135,9 @@ func (s *Service) amendedByRecords(ctx context.Context, records []*registrypb.Re
 		if a.record, err = state.RecordBySeq(rec.GetContent().GetAmendment().GetSeq()); err != nil {
 			return nil, err
 		}
-		if len(a.record.GetLeftOut()) > 0 || a.record.GetWithdrawnAtMillis() != 0 {
+		if len(registry.RemainingItems(a.record)) > 0 || a.record.GetWithdrawnAtMillis() != 0 {
 			a.outcome = outcomeStay
-		} else if hidden, _ := s.c.Keys.OpenRecord(rec); hidden.Fields[sealedDeferred] != "" {
+		} else if s.c.Continuity.AwaitsRemaining(rec, a.record) {
 			a.outcome = outcomeReturn
 		}
 		continued, err := s.c.Continuity.Registered(ctx, rec)

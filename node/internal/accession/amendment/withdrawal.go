@@ -2,6 +2,8 @@ package amendment
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -58,20 +60,20 @@ func (s *Service) withdrawal(ctx context.Context, req *nodepb.WithdrawLeftOutReq
 		return nil, message.New("amendment.none_left", "record", rec.GetNumber()).Wrap(rpc.ErrState)
 	}
 
-	c := &registrypb.ChangeLeftOut{Seq: rec.GetSeq(), Withdraw: true, Items: rec.GetLeftOut()}
+	c := &registrypb.ChangeLeftOut{Seq: rec.GetSeq(), Withdraw: true, Items: registry.RemainingItems(rec)}
 	if req.GetAll() {
 		return c, nil
 	}
 	var ordinals []int
 	for _, text := range req.GetItems() {
 		id, err := item.ParseID(text)
-		if err != nil || id.Record != rec.GetNumber() || !registry.ItemLeftOut(rec, id.Ordinal) {
+		if err != nil || id.Record != rec.GetNumber() || registry.ItemEnded(rec, id.Ordinal) {
 			return nil, message.New("amendment.not_left_out", "item", call.Clip(text, 60)).Wrap(rpc.ErrState)
 		}
 		ordinals = append(ordinals, id.Ordinal)
 	}
 	slices.Sort(ordinals)
-	c.Items = rangesOf(ordinals)
+	c.Items = registry.RangesOf(ordinals)
 	return c, nil
 }
 
@@ -90,10 +92,26 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawLeftOutRequest
 		return nil, err
 	}
 	c.Id, c.Sealed = e.GetId(), e.GetSealed()
-	if err := s.register(ctx, c); err != nil {
+	if err := s.c.Continuity.ChangeRemaining(ctx, c); err != nil {
 		return nil, err
 	}
 
 	rec, err := s.c.Ledger.State().RecordBySeq(c.GetSeq())
-	return &nodepb.WithdrawLeftOutReply{Remaining: len(rec.GetLeftOut()) > 0}, err
+	return &nodepb.WithdrawLeftOutReply{Remaining: len(registry.RemainingItems(rec)) > 0}, err
+}
+
+// formatRanges writes ranges as "1-3 7".
+func formatRanges(ranges []*registrypb.ItemRange) string {
+	var words []string
+	for _, x := range ranges {
+		switch x.GetLast() {
+		case x.GetFirst():
+			words = append(words, fmt.Sprint(x.GetFirst()))
+		case math.MaxUint32:
+			words = append(words, fmt.Sprintf("%d-", x.GetFirst()))
+		default:
+			words = append(words, fmt.Sprintf("%d-%d", x.GetFirst(), x.GetLast()))
+		}
+	}
+	return strings.Join(words, " ")
 }

@@ -110,13 +110,16 @@ func (s *Service) amended(ctx context.Context, rec *registrypb.Record) (*registr
 	}
 
 	c, err := s.Registered(ctx, rec)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case itemlist.IsGone(c.Uncompared), errors.Is(c.Uncompared, rpc.ErrElsewhere):
-		return toAny, nil
-	case c.Uncompared != nil:
+	}
+	isGone := itemlist.IsGone(c.Uncompared) || errors.Is(c.Uncompared, rpc.ErrElsewhere)
+	if c.Uncompared != nil && !isGone {
 		return nil, c.Uncompared
+	}
+
+	if err := s.restoreRemaining(ctx, c); err != nil || isGone {
+		return toAny, err
 	}
 	return s.Links(c)
 }

@@ -208,7 +208,7 @@ func (s Server) Due(ctx context.Context, req *nodepb.DueForTransferRequest) (*no
 		if err != nil {
 			return nil, err
 		}
-		s.showPart(ctx, v, &registrypb.TransferredRecord{Seq: t.seq, LeftOut: rec.GetLeftOut()}, nil)
+		s.showPart(ctx, v, &registrypb.TransferredRecord{Seq: t.seq, LeftOut: registry.RemainingItems(rec)}, nil)
 		v.DueMillis = t.until(reply.GetCustody())
 		reply.Records = append(reply.Records, v)
 	}

@@ -19,12 +19,12 @@ func isPart(in *registrypb.TransferredRecord) bool { return len(in.GetLeftOut())
 
 // takes reports whether an item of a record belongs to its transfer.
 func takes(in *registrypb.TransferredRecord, ordinal int) bool {
-	return !isPart(in) || registry.ItemLeftOut(&registrypb.Record{LeftOut: in.GetLeftOut()}, ordinal)
+	return !isPart(in) || registry.InRanges(in.GetLeftOut(), ordinal)
 }
 
 func (s *Service) hasLeftOut(seq uint64) bool {
 	rec, _ := s.c.Ledger.State().RecordBySeq(seq) // the registry refuses an unknown one
-	return len(rec.GetLeftOut()) > 0
+	return len(registry.RemainingItems(rec)) > 0
 }
 
 // part is what a transfer takes of a superseded record. Its figures are sealed with the inspection, since they outlive the item list.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -20,7 +21,8 @@ func notEnded(column string) string {
 
 // keepLeftOut notes which items of a superseded record are in force now, and counts these.
 func (w *writer) keepLeftOut(r *registrypb.Record) error {
-	if len(r.GetLeftOut()) == 0 && r.GetWithdrawnAtMillis() == 0 && len(r.GetContinuedBy()) == 0 {
+	remaining := registry.RemainingItems(r)
+	if len(remaining) == 0 && r.GetWithdrawnAtMillis() == 0 && len(r.GetContinuedBy()) == 0 {
 		return nil
 	}
 	seq := r.GetSeq()
@@ -33,7 +35,7 @@ func (w *writer) keepLeftOut(r *registrypb.Record) error {
 	}
 
 	w.exec("DELETE FROM left_out WHERE first_id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
-	for _, x := range r.GetLeftOut() {
+	for _, x := range remaining {
 		if x.GetFirst() <= maxOrdinal {
 			w.exec("INSERT INTO left_out VALUES (?, ?)", keyOf(seq, int(x.GetFirst())), keyOf(seq, int(min(x.GetLast(), maxOrdinal))))
 		}

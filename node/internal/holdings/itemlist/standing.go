@@ -125,7 +125,7 @@ type FileStanding struct {
 func (l *Lists) FileStandings(ctx context.Context, rec *registrypb.Record) (map[string]FileStanding, error) {
 	lineage := l.ledger.State().Lineage()
 	whole := recordinfo.StandingOf(rec)
-	mayDiffer := len(rec.GetLeftOut()) > 0 || whole.InForce() && (len(whole) > 0 || rec.GetScanOf() != nil || len(lineage.Scans(rec)) > 0)
+	mayDiffer := len(registry.RemainingItems(rec)) > 0 || whole.InForce() && (len(whole) > 0 || rec.GetScanOf() != nil || len(lineage.Scans(rec)) > 0)
 	if err := lineage.Err(); err != nil || !mayDiffer || whole.Gone() {
 		return nil, err
 	}

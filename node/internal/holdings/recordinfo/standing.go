@@ -88,7 +88,7 @@ func StandingOf(rec *registrypb.Record) Standing {
 // ItemStanding returns the standing of one item of a record.
 func ItemStanding(rec *registrypb.Record, ordinal int) Standing {
 	s := ofWhole(rec)
-	if registry.ItemLeftOut(rec, ordinal) {
+	if !registry.ItemEnded(rec, ordinal) {
 		s = slices.DeleteFunc(s, func(c Change) bool { return c.Reason == Amended || c.Reason == Cancelled })
 	}
 	if at := registry.ItemDestroyedAt(rec, ordinal); at != 0 {

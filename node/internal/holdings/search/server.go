@@ -81,7 +81,7 @@ func (s *Service) page(ctx context.Context, caller visibility.Caller, scope item
 		d := caller.Decide(visibility.Of(rec, hit.ID.Ordinal, hit.Item))
 		mayQuote := result.Status.Behind && scope.Text == itemindex.AllText
 		kept := d.Allows(visibility.Content) || d.Allows(visibility.Description) && !mayQuote
-		listed := rec.GetEnded() == nil || registry.ItemLeftOut(rec, hit.ID.Ordinal) && rec.GetDestroyedAtMillis() == 0
+		listed := !registry.ItemEnded(rec, hit.ID.Ordinal) && rec.GetDestroyedAtMillis() == 0
 		if rec.GetScanOf() != nil {
 			kept = kept && s.listsScan(ctx, rec, hit.ID.Ordinal)
 		}
