@@ -6,6 +6,7 @@ import (
 
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/job"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -21,7 +22,10 @@ func TestCorrectionsInALongRecord(t *testing.T) {
 	}
 	rec := f.amend()
 
+	urgent := &f.Services.Base.Repos.Urgent
+	*urgent = job.Precedence{} // the registration has just ended
 	f.correct("J1099", "题名=最后一件")
+	wantEqual(t, "background work waits for corrections", urgent.Busy(), true)
 	f.correct("J0000", "题名=第一件")
 	found, err := f.Lists.FindCurrent(t.Context(), f.record(rec), 1, 2, 1100)
 	must(t, err)

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -30,6 +31,7 @@ type Config struct {
 	Lists        *itemlist.Lists
 	Retrieval    *retrieval.Service
 	Preservation *preservation.Service
+	Urgent       *job.Precedence
 }
 
 // Service corrects items. It is safe for concurrent use.
