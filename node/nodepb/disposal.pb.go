@@ -992,6 +992,7 @@ type DisposedRecord struct {
 	Code              string                 `protobuf:"bytes,75,opt,name=code,proto3" json:"code,omitempty"`                                                  // of an item: its archival code (档号)
 	SharedFiles       uint32                 `protobuf:"varint,76,opt,name=shared_files,json=sharedFiles,proto3" json:"shared_files,omitempty"`                // of an item: how many of its files stay, because another item has them too
 	VersionOf         string                 `protobuf:"bytes,330,opt,name=version_of,json=versionOf,proto3" json:"version_of,omitempty"`                      // the item or record of this appraisal that it is another version of, and is destroyed with
+	MovedTo           string                 `protobuf:"bytes,340,opt,name=moved_to,json=movedTo,proto3" json:"moved_to,omitempty"`                            // the item or record that it has become in a purge of other items; the verdict to destroy does not reach that
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1106,6 +1107,13 @@ func (x *DisposedRecord) GetSharedFiles() uint32 {
 func (x *DisposedRecord) GetVersionOf() string {
 	if x != nil {
 		return x.VersionOf
+	}
+	return ""
+}
+
+func (x *DisposedRecord) GetMovedTo() string {
+	if x != nil {
+		return x.MovedTo
 	}
 	return ""
 }
@@ -1744,7 +1752,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\rdestroy_items\x18L \x01(\rR\fdestroyItems\x12'\n" +
 	"\x0fdestroyed_items\x18M \x01(\rR\x0edestroyedItems\x122\n" +
 	"\x05later\x18\xd2\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12\x15\n" +
-	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\x87\x03\n" +
+	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\xa3\x03\n" +
 	"\x0eDisposedRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1e\n" +
@@ -1761,7 +1769,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x04code\x18K \x01(\tR\x04code\x12!\n" +
 	"\fshared_files\x18L \x01(\rR\vsharedFiles\x12\x1e\n" +
 	"\n" +
-	"version_of\x18\xca\x02 \x01(\tR\tversionOf\"\xc7\x05\n" +
+	"version_of\x18\xca\x02 \x01(\tR\tversionOf\x12\x1a\n" +
+	"\bmoved_to\x18\xd4\x02 \x01(\tR\amovedTo\"\xc7\x05\n" +
 	"\x0fDisposalRelease\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
