@@ -127,7 +127,7 @@ func (t *tx) decideAppraisal(c *registrypb.DecideAppraisal) Result {
 	t.store(k, d)
 	for _, x := range a.GetRecords() {
 		r := t.record(x.GetSeq())
-		if StateOf(r) == life.Destroyed { // by another appraisal, meanwhile
+		if !t.takesVerdicts(r) {
 			continue
 		}
 		shorter := x.GetKeepUntilMillis() != KeptForEver && keptBeyond(r, x.GetKeepUntilMillis()) // than another appraisal has said meanwhile
@@ -219,7 +219,8 @@ func (t *tx) liftHold(c *registrypb.LiftHold) Result {
 	case h.GetLiftedAtMillis() != 0, bytes.Equal(h.GetLifting().GetOfficer(), c.GetOfficer()):
 		return Result{Existing: true} // one officer counts once
 	}
-	if refused := step(r, life.Lift, nil); refused.Reject != RejectNone {
+	outlivesPurge := r.GetPurgedAtMillis() != 0 // with its item
+	if refused := step(r, life.Lift, nil); refused.Reject != RejectNone && !outlivesPurge {
 		return refused
 	}
 	if h.GetLifting() == nil {

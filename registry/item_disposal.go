@@ -148,7 +148,7 @@ func (t *tx) checkAppraisedItems(c *registrypb.Appraisal) Result {
 func (t *tx) approveItems(a *registrypb.Appraisal) {
 	for _, x := range a.GetItems() {
 		r := t.record(x.GetSeq())
-		if StateOf(r) == life.Destroyed { // by another appraisal, meanwhile
+		if !t.takesVerdicts(r) {
 			continue
 		}
 		if x.GetKeepUntilMillis() != 0 {

@@ -16,6 +16,7 @@ type Version struct {
 	// Of a version that was reached from another:
 	Link    *registrypb.ItemLink // the last one on the way
 	Guessed bool                 // some link on the way was guessed, so that only restrictions pass
+	Changed bool                 // some link on the way does not have the same files
 }
 
 // InForce is [ItemInForce].
@@ -79,6 +80,7 @@ func (l *Lineage) linksOf(r *registrypb.Record) []*registrypb.ItemLink {
 // follow returns the version at the other end of a link.
 func (l *Lineage) follow(from Version, link *registrypb.ItemLink) Version {
 	v := Version{Record: l.record(link.GetOther()), Link: link, Guessed: from.Guessed || link.GetGuessed()}
+	v.Changed = from.Changed || !link.GetSameFiles()
 	if from.Ordinal != 0 && link.GetFirst() != 0 {
 		v.Ordinal = int(link.GetOtherFirst()) + from.Ordinal - int(link.GetFirst())
 	}

@@ -121,7 +121,7 @@ func (t *tx) checkPurge(c *registrypb.ReleaseRecords) ([]*registrypb.Record, Res
 		return nil, refuse(RejectDestroyed, "record %s", r.GetNumber())
 	case !Blocked(r) || p.GetApproval() == nil || !bytes.Equal(p.GetBlock().GetId(), c.GetId()):
 		return nil, refuse(RejectNotBlocked, "record %s", r.GetNumber())
-	case t.held(r):
+	case t.purgeHeld(r):
 		return nil, refuse(RejectHeld, "record %s", r.GetNumber())
 	case slices.ContainsFunc(terms.GetTexts(), unknown), len(c.GetRecords()) == 0 && len(terms.GetTexts()) > 0:
 		return nil, refuse(RejectMalformed, "purge of record %s: a text that it cannot blank", r.GetNumber())
@@ -145,6 +145,9 @@ func (t *tx) applyPurge(c *registrypb.ReleaseRecords, sequence uint64) {
 		p.PurgedAtMillis, r.PurgedAtMillis = max(t.meta.now, 1), max(t.meta.now, 1)
 		blank(r)
 		for _, h := range r.GetHolds() {
+			if h.GetLiftedAtMillis() == 0 { // it keeps an item that has moved, and lifting it takes the sealed seed
+				continue
+			}
 			if h.Sealed = nil; h.Lifting != nil {
 				h.Lifting.Sealed = nil
 			}

@@ -2,8 +2,10 @@ package registry
 
 import (
 	"encoding/hex"
+	"math"
 	"slices"
 
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -106,22 +108,100 @@ func (l *Lineage) Remainders(r *registrypb.Record) []*registrypb.Record {
 
 // Spared returns the version under which an item of a blocked or purged record is found: the first later one that is sure and not
 // blocked. It reports false, with the version itself, for a classified item, for one without such a version, and outside a block.
+// [Version.Changed] says whether the item has got other files on the way.
 func (r *Reader) Spared(v Version) (_ Version, spared bool, _ error) {
+	if !Blocked(v.Record) {
+		return v, false, nil
+	}
+	return r.Lineage().spared(v, r.Purge)
+}
+
+// purgeFinder is [Reader.Purge].
+type purgeFinder func(seq uint64) (*registrypb.Purge, error)
+
+func (l *Lineage) spared(v Version, purgeOf purgeFinder) (_ Version, spared bool, _ error) {
 	if !Blocked(v.Record) || v.Ordinal == 0 || len(v.Record.GetContinuedBy()) == 0 {
 		return v, false, nil
 	}
 
-	lineage := r.Lineage()
-	for _, x := range append([]Version{v}, lineage.Later(v)...) {
-		if x.Guessed || lineage.Err() != nil {
+	for _, x := range append([]Version{v}, l.Later(v)...) {
+		if x.Guessed || l.Err() != nil {
 			break
 		}
 		if !Blocked(x.Record) {
-			return Version{Record: x.Record, Ordinal: x.Ordinal}, true, nil
+			return Version{Record: x.Record, Ordinal: x.Ordinal, Changed: x.Changed}, true, nil
 		}
-		if p, err := r.Purge(x.Record.GetSeq()); err != nil || classifiedIn(p)(uint32(x.Ordinal)) {
+		if p, err := purgeOf(x.Record.GetSeq()); err != nil || classifiedIn(p)(uint32(x.Ordinal)) {
 			return v, false, err
 		}
 	}
-	return v, false, lineage.Err()
+	return v, false, l.Err()
+}
+
+// PurgeHeld reports whether a hold stops the purge of the blocked record at a position, or might. The hold of an item that is
+// [Reader.Spared] with the same files does not, since it keeps the item there.
+func (r *Reader) PurgeHeld(seq uint64) bool {
+	l := r.Lineage()
+	return l.purgeHeld(l.record(seq), l.Held, r.Purge) || l.Err() != nil
+}
+
+func (t *tx) purgeHeld(r *registrypb.Record) bool {
+	l := t.lineage()
+	isHeld := func(v Version) bool { return slices.ContainsFunc(l.holdsOfVersions(v), Hold.InForce) }
+	return l.purgeHeld(r, isHeld, func(seq uint64) (*registrypb.Purge, error) {
+		p, _ := load(t, purgeKey(seq), &registrypb.Purge{})
+		return p, nil
+	})
+}
+
+func (l *Lineage) purgeHeld(r *registrypb.Record, isHeld func(Version) bool, purgeOf purgeFinder) bool {
+	if held := isHeld(Version{Record: r}); !held || len(r.GetContinuedBy()) == 0 {
+		return held
+	}
+
+	return slices.ContainsFunc(l.holdable(r), func(ordinal uint32) bool {
+		v := Version{Record: r, Ordinal: int(ordinal)}
+		if !isHeld(v) {
+			return false
+		}
+		x, spared, _ := l.spared(v, purgeOf) // in doubt it has not moved
+		isGone := x.Record.GetDestroyedAtMillis() != 0 || ItemDestroyedAt(x.Record, x.Ordinal) != 0 || Lost(x.Record)
+		return !spared || x.Changed || isGone
+	})
+}
+
+// holdable returns the ordinals of a record's items that may have holds of their own, and one that stands for all others. The registry
+// does not know how many items a record has.
+func (l *Lineage) holdable(r *registrypb.Record) []uint32 {
+	ordinals := []uint32{math.MaxInt32}
+	for _, link := range slices.Concat(r.GetContinues(), r.GetContinuedBy(), r.GetUndone()) {
+		for i := range link.GetCount() {
+			ordinals = append(ordinals, link.GetFirst()+i)
+		}
+	}
+	for _, h := range r.GetHolds() {
+		ordinals = append(ordinals, h.GetItems()...)
+	}
+
+	for i := range r.GetScanOf().GetOrdinals() {
+		ordinals = append(ordinals, uint32(i+1))
+	}
+	for _, scans := range l.Scans(r) {
+		for _, ordinal := range scans.Items {
+			ordinals = append(ordinals, uint32(ordinal))
+		}
+	}
+	return slices.DeleteFunc(ordinals, func(ordinal uint32) bool { return ordinal == 0 })
+}
+
+// takesVerdicts reports whether the approval of an appraisal still counts for a record. Another appraisal may have destroyed it meanwhile.
+// After a purge, the items that have moved or may return have their terms from it.
+func (t *tx) takesVerdicts(r *registrypb.Record) bool {
+	if StateOf(r) != life.Destroyed {
+		return true
+	}
+
+	p, _ := load(t, purgeKey(r.GetSeq()), &registrypb.Purge{})
+	hasSurvivors := len(r.GetContinuedBy())+len(p.GetGivenUp()) > 0
+	return hasSurvivors && r.GetDestroyedAtMillis() == r.GetPurgedAtMillis()
 }

@@ -28,7 +28,7 @@ func (l *Lists) Now(ctx context.Context, rec *registrypb.Record, ordinal int) (N
 	if present, spared, err := l.ledger.State().Spared(v); err != nil {
 		return Now{}, err
 	} else if spared {
-		return l.nowOfSpared(ctx, lineage, v, present)
+		return l.nowOfSpared(ctx, present)
 	}
 
 	now, newest := Now{Standing: recordinfo.ItemStanding(rec, ordinal)}, lineage.Newest(v)
