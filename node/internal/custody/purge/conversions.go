@@ -359,16 +359,17 @@ func (s *Service) follows(b derivedBlock, c *registrypb.DecidePurge) (bool, erro
 	if c.GetUnblock() {
 		return !b.separate || !approved, nil
 	}
-	if approved || b.separate || s.isHeld(b.record) || bytes.Equal(c.GetOfficer(), b.purge.GetBlock().GetBlockedBy()) {
+	if approved || b.separate || s.isHeld(b.record, namedIn(b.purge)) || bytes.Equal(c.GetOfficer(), b.purge.GetBlock().GetBlockedBy()) {
 		return false, nil
 	}
 	x, err := s.spared(b.record)
 	return !x.kept, err
 }
 
-// isHeld reports a hold on any version of a record's items, or on their scans.
-func (s *Service) isHeld(rec *registrypb.Record) bool {
-	return s.c.Ledger.State().Lineage().Held(registry.Version{Record: rec})
+// isHeld reports a hold on any version of some items of a record, or on their scans. The ordinal 0 stands for all.
+func (s *Service) isHeld(rec *registrypb.Record, ordinals []uint32) bool {
+	lineage := s.c.Ledger.State().Lineage()
+	return slices.ContainsFunc(ordinals, func(ordinal uint32) bool { return lineage.Held(registry.Version{Record: rec, Ordinal: int(ordinal)}) })
 }
 
 func (s *Service) proposeAll(ctx context.Context, commands []*registrypb.Command) error {

@@ -9,10 +9,12 @@ import (
 	"strconv"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
+	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
@@ -79,6 +81,40 @@ func (s *Service) nameItems(ctx context.Context, number string, ids []string) er
 	return s.c.Ledger.Restrict(ctx, s.naming(rec, p.GetBlock().GetId(), ordinals))
 }
 
+// movedSinceApproval returns the block of some items under their present IDs, if the purge of their record is approved and they are all in
+// one other record now. It is nil otherwise.
+func (s *Service) movedSinceApproval(rec *registrypb.Record, req *nodepb.BlockRecordRequest) *nodepb.BlockRecordRequest {
+	if p, _ := s.c.Ledger.State().Purge(rec.GetSeq()); p.GetApproval() == nil || len(req.GetItems()) > maxClassified { // most were never blocked
+		return nil
+	}
+
+	present := recordinfo.PresentIDs(s.c.Ledger.State(), req.GetItems()...)
+	from, to := use.Numbers(&nodepb.Selection{Items: req.GetItems()}), use.Numbers(&nodepb.Selection{Items: present})
+	if !slices.Equal(from, []string{rec.GetNumber()}) || len(to) != 1 || to[0] == rec.GetNumber() {
+		return nil
+	}
+	return &nodepb.BlockRecordRequest{Number: to[0], Items: present, Reason: req.GetReason()}
+}
+
+// checkNotHeld refuses an approval while a hold keeps what it calls classified. For the other items it is the order that waits, since they
+// may move only after the approval.
+func (s *Service) checkNotHeld(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge, req *nodepb.ApprovePurgeRequest) error {
+	named := namedIn(p)
+	if req.GetWhole() {
+		named = []uint32{0}
+	} else if len(req.GetItems()) > 0 {
+		var err error
+		if named, err = s.ordinalsOf(ctx, rec, req.GetItems()); err != nil {
+			return err
+		}
+	}
+
+	if s.isHeld(rec, named) {
+		return fmt.Errorf("record %s stays blocked: %w", rec.GetNumber(), registry.ErrHeld)
+	}
+	return nil
+}
+
 // naming returns the restriction that names classified items of a record under a block.
 func (s *Service) naming(rec *registrypb.Record, block []byte, ordinals []uint32) registry.Restriction {
 	c := &registrypb.KeepWork{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: block, Classified: ordinals}
@@ -119,18 +155,23 @@ func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *regis
 	return s.keep(ctx, p, c)
 }
 
-// releaseScans ends the blocks of spared scans whose items have come in again, and approves the purges of those that no item needs any
-// more. Both happen under the approval of their original's purge.
+// releaseScans ends the blocks of spared scans whose items have moved or come in again. After the purge of their original, it approves the
+// purges of those that no item needs any more. Both happen under the approval of that purge.
 func (s *Service) releaseScans(ctx context.Context) error {
 	state := s.c.Ledger.State()
 	_, err := s.released.Get(state, registry.PurgesRevision, strconv.FormatUint(state.Applied(), 10), func() (struct{}, error) {
 		purges, err := state.Purges()
 		for _, p := range purges {
-			if len(p.GetClassified()) == 0 || p.GetPurgedAtMillis() == 0 || state.CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
+			if len(p.GetClassified()) == 0 || p.GetUnblocking() != nil || state.CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
 				continue
 			}
-			if by := s.field(p.GetApproval().GetSealed(), keyring.HiddenDecidedBy); by != "" {
-				err = errors.Join(err, s.unblockReturned(ctx, p, by), s.decideConversions(ctx, p, by, ""))
+			by := s.field(p.GetApproval().GetSealed(), keyring.HiddenDecidedBy)
+			if by == "" {
+				continue
+			}
+
+			if err = errors.Join(err, s.unblockReturned(ctx, p, by)); p.GetPurgedAtMillis() != 0 {
+				err = errors.Join(err, s.decideConversions(ctx, p, by, ""))
 			}
 		}
 		return struct{}{}, err
@@ -150,7 +191,8 @@ func (s *Service) unblockReturned(ctx context.Context, original *registrypb.Purg
 		if err != nil {
 			return err
 		}
-		if !x.returned {
+		isWithheld := x.awaited && original.GetPurgedAtMillis() == 0 // the blocked record would still describe that item's scans
+		if !x.returned || isWithheld {
 			continue
 		}
 

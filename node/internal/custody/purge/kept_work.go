@@ -114,6 +114,7 @@ func (s *Service) seal(ordinal int, kept itemlist.Kept, scans []registry.Scans) 
 type spared struct {
 	kept     bool // it is blocked only with them, has no classified item, and is needed for another
 	returned bool // one of these has come in again
+	awaited  bool // one of these was given up, and has not
 }
 
 func (s *Service) spared(scans *registrypb.Record) (x spared, _ error) {
@@ -150,7 +151,9 @@ func (s *Service) spared(scans *registrypb.Record) (x spared, _ error) {
 		for _, entry := range entries {
 			if slices.Contains(entry.GetScans(), scans.GetSeq()) {
 				newest := lineage.Newest(registry.Version{Record: rec, Ordinal: int(entry.GetOrdinal())})
-				x.kept, x.returned = true, x.returned || !registry.Blocked(newest.Record)
+				isBack := !registry.Blocked(newest.Record)
+				isAwaited := !isBack && slices.Contains(p.GetGivenUp(), entry.GetOrdinal())
+				x.kept, x.returned, x.awaited = true, x.returned || isBack, x.awaited || isAwaited
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 		if err != nil {
 			return 0, err
 		}
-		if s.isHeld(rec) {
+		if state.PurgeHeld(rec.GetSeq()) {
 			s.noteWait(rec.GetSeq(), registry.ErrHeld)
 			continue
 		}

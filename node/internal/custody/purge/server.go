@@ -118,6 +118,9 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
+	if moved := s.movedSinceApproval(rec, req); moved != nil {
+		return s.Block(ctx, moved)
+	}
 	if len(req.GetItems()) == 0 {
 		if err := s.notOnlyForItems(rec); err != nil {
 			return nil, err
@@ -180,8 +183,8 @@ func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*
 	if !registry.Blocked(rec) || req.GetId() != hex.EncodeToString(p.GetBlock().GetId()) {
 		return nil, fmt.Errorf("record %s is not blocked, or under another block: %w", rec.GetNumber(), registry.ErrNotBlocked)
 	}
-	if s.isHeld(rec) {
-		return nil, fmt.Errorf("record %s stays blocked: %w", rec.GetNumber(), registry.ErrHeld)
+	if err := s.checkNotHeld(ctx, rec, p, req); err != nil {
+		return nil, err
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	c, err := s.decision(p, by, "")
