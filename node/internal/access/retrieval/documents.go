@@ -47,6 +47,11 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 	if err := s.searchForReader(ctx, request, false, c); err != nil {
 		return nil, err
 	}
+	if request != nil {
+		if err := errors.Join(c.Unread, checkNotReplaced(c), s.checkNoScanEnded(request, c), s.checkNotChanged(request, c)); err != nil {
+			return nil, err
+		}
+	}
 	if req.GetCopy() {
 		if d.Copy, err = s.readerCopy(ctx, request, c); err != nil {
 			return nil, err
@@ -58,11 +63,6 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		}
 	}
 
-	if request != nil {
-		if err := errors.Join(c.Unread, checkNotReplaced(c), s.checkNoScanEnded(request, c), s.checkNotChanged(request, c)); err != nil {
-			return nil, err
-		}
-	}
 	if d.Parts, err = s.partsUnder(ctx, request, c); err != nil {
 		return nil, err
 	}

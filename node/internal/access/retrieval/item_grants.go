@@ -75,6 +75,9 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Curren
 	}
 	sharers := &sharers{service: s}
 	for _, e := range items {
+		if g.use != nil && g.use.changed[e.ID] != nil {
+			return g.use.changed[e.ID]
+		}
 		if _, ok := selected[e.Record.GetSeq()]; !ok || !s.inFonds(e.Record, e.Item.Fonds, s.fondsIn(g, e.Record)) || !g.wantsItem(e.Entry) {
 			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
 		}
@@ -174,9 +177,14 @@ func (s *Service) approvalFor(ctx context.Context, e *itemlist.Current) (string,
 	return "", ctx.Err()
 }
 
+// presentItems returns the IDs under which the items of a request are found now.
+func (s *Service) presentItems(v *nodepb.Use) []string {
+	return recordinfo.PresentIDs(s.ledger.State(), v.GetRequest().GetSelection().GetItems()...)
+}
+
 // describeItems adds to a request the items that it names, so that whoever decides sees more than their IDs. One that cannot be read now is left out.
 func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
-	ids := v.GetRequest().GetSelection().GetItems()
+	ids := s.presentItems(v)
 	byRecord := map[string][]string{}
 	for _, id := range ids {
 		number := id[:max(0, strings.LastIndexByte(id, '-'))]

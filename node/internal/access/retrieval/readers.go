@@ -288,7 +288,7 @@ func (s *Service) serveLocally(ctx context.Context, r *nodepb.UseRequest) (*node
 
 // checkSame refuses another request with the same ID, of which the first is kept.
 func (a *asked) checkSame(ctx context.Context, r *nodepb.UseRequest) error {
-	if a.by != call.AskerOf(rpc.CallerOf(ctx).Subject) || !proto.Equal(a.request, r) {
+	if a.by != call.AskerOf(rpc.CallerOf(ctx).Subject) || !proto.Equal(a.made, r) {
 		return message.New("use.id_taken").Wrap(rpc.ErrState)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 // addScans lists the new scans of an item in its view.
@@ -133,7 +134,11 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 		if err != nil {
 			return nil, err
 		}
-		isLater := scan.Record.GetRegisteredAtMillis() > approvedAt || a != nil && a.approvedBefore(scan.Record)
+		first, err := s.firstRegistration(scan.Record)
+		if err != nil {
+			return nil, err
+		}
+		isLater := first.GetRegisteredAtMillis() > approvedAt || a != nil && a.approvedBefore(first)
 		err = rpc.ErrDenied
 		if opened[scan.ID.Ordinal] || !isLater {
 			err = s.mayHave(ctx, scan)
@@ -149,6 +154,13 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 		}
 	}
 	return covered, nil
+}
+
+// firstRegistration returns a record of scans, or for a remainder the record that an approver may have seen them in.
+func (s *Service) firstRegistration(scans *registrypb.Record) (*registrypb.Record, error) {
+	lineage := s.ledger.State().Lineage()
+	first, err := s.ledger.State().RecordBySeq(lineage.FirstPosition(scans))
+	return first, errors.Join(lineage.Err(), err)
 }
 
 // standsForOthers reports a scan that has taken the place of files, so that its item is not whole without it.

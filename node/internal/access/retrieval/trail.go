@@ -59,7 +59,8 @@ func (s *Service) Trail(records []*registrypb.Record) (*nodepb.RecordTrail, erro
 	}
 	err = state.Uses(centre, since, false, func(u *registrypb.Use) bool {
 		a, _ := s.openUse(u) // one that cannot be read names nothing
-		return next(u.GetId(), slices.ContainsFunc(use.Numbers(a.request.GetSelection()), func(n string) bool { return numbers[n] }))
+		named := slices.Concat(use.Numbers(a.made.GetSelection()), use.Numbers(a.request.GetSelection()))
+		return next(u.GetId(), slices.ContainsFunc(named, func(n string) bool { return numbers[n] }))
 	})
 	if err != nil {
 		return nil, err

@@ -28,8 +28,9 @@ func (s *Service) describeLabels(ctx context.Context, v *nodepb.Use) {
 		s.describeWideLabels(ctx, v)
 		return
 	}
-	for _, number := range use.Numbers(selection) {
-		restricted := namesRestrictedItem(v, number)
+	items := s.presentItems(v)
+	for _, number := range use.Numbers(&nodepb.Selection{Numbers: selection.GetNumbers(), Items: items}) {
+		restricted := namesRestrictedItem(v, items, number)
 		if slices.Contains(selection.GetNumbers(), number) {
 			restricted = s.hasRestrictedItem(ctx, number)
 		}
@@ -66,8 +67,8 @@ func (s *Service) describeWideLabels(ctx context.Context, v *nodepb.Use) {
 	}
 }
 
-func namesRestrictedItem(v *nodepb.Use, number string) bool {
-	return slices.ContainsFunc(v.GetRequest().GetSelection().GetItems(), func(text string) bool {
+func namesRestrictedItem(v *nodepb.Use, items []string, number string) bool {
+	return slices.ContainsFunc(items, func(text string) bool {
 		if id, err := item.ParseID(text); err != nil || id.Record != number {
 			return false
 		}

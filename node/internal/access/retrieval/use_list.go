@@ -169,7 +169,7 @@ func (s *Service) addCodes(ctx context.Context, uses []*nodepb.Use) {
 		codes[x.GetId()] = call.Clip(x.GetCode(), 100)
 	}
 	for _, v := range uses {
-		for _, id := range v.GetRequest().GetSelection().GetItems() {
+		for _, id := range s.presentItems(v) {
 			v.ItemCodes = append(v.ItemCodes, cmp.Or(codes[id], id))
 		}
 	}

@@ -26,6 +26,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/node/use"
 	"dengbei/registry"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -54,7 +55,9 @@ type asked struct {
 	knownUse
 	by      string // account
 	seed    []byte
-	request *nodepb.UseRequest
+	made    *nodepb.UseRequest // as it was signed and sealed
+	request *nodepb.UseRequest // see [Service.followItems]
+	changed map[item.ID]error  // why it does not give an item that has moved, by its present ID
 
 	decision keyring.Hidden // empty if there is none, or it cannot be opened
 	stale    error          // why it was read without a quorum
@@ -86,16 +89,16 @@ func accountDigest(seed []byte, who string) []byte {
 
 func (s *Service) openUse(u *registrypb.Use) (*asked, error) {
 	hidden, err := s.keys.OpenHidden(u.GetRequest())
-	a := &asked{knownUse: knownUse{Use: u}, by: hidden.Fields[ledger.EventBy], seed: hidden.Seed, request: &nodepb.UseRequest{}}
+	a := &asked{knownUse: knownUse{Use: u}, by: hidden.Fields[ledger.EventBy], seed: hidden.Seed, made: &nodepb.UseRequest{}}
 	if decision, err := s.keys.OpenHidden(u.GetDecision().GetSealed()); err == nil {
 		a.decision = decision
 	}
 	a.backdate(hidden)
 	s.endByOwnClock(a, hidden)
 	if err == nil {
-		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(hidden.Fields[sealedRequest]), a.request)
+		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(hidden.Fields[sealedRequest]), a.made)
 	}
-	if err != nil {
+	if s.followItems(a); err != nil {
 		return a, fmt.Errorf("request for use %x cannot be read here, have it made again: %w: %w", u.GetId(), rpc.ErrState, err)
 	}
 	return a, nil
@@ -162,8 +165,9 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	if selection := req.GetSelection(); !byUnit && selection != nil { // a unit has signed its IDs
 		selection.Items = recordinfo.PresentIDs(s.ledger.State(), selection.GetItems()...)
 	}
-	a := &asked{by: by, seed: make([]byte, tlog.SeedSize), request: req, stale: stale}
+	a := &asked{by: by, seed: make([]byte, tlog.SeedSize), made: req, stale: stale}
 	rand.Read(a.seed)
+	s.followItems(a)
 	if byUnit {
 		if err := s.signed(by, req); err != nil {
 			return nil, err
@@ -179,7 +183,7 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	} else if len(found.records) == 0 {
 		return nil, fmt.Errorf("centre %s has no such records (%s): %w", s.cfg.Centre, use.Words(req.GetSelection()), rpc.ErrNotFound)
 	}
-	items, err := s.entries(ctx, req.GetSelection().GetItems()...)
+	items, err := s.entries(ctx, a.request.GetSelection().GetItems()...)
 	if err != nil {
 		return nil, err
 	}
@@ -239,7 +243,7 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	fields := map[string]string{ledger.EventBy: by, ledger.EventNote: reason}
 	if c.GetApproved() {
 		if strings.Contains(u.by, "/") { // its key may have been replaced, because it was stolen
-			if err := s.signed(u.by, u.request); err != nil {
+			if err := s.signed(u.by, u.made); err != nil {
 				return nil, err
 			}
 			if issuer, err := s.units.Issuer(u.by); err != nil {
@@ -351,7 +355,7 @@ func (s *Service) shownUse(caller identity.Subject, u knownUse) (*nodepb.Use, bo
 		UntilMillis:     d.GetUntilMillis(), MostRestores: d.GetRestores(), Begun: u.GetRestores(), Pending: u.pending,
 	}
 	if err == nil {
-		v.Request = proto.CloneOf(a.request)
+		v.Request = proto.CloneOf(a.made)
 		v.Request.Id = ""
 	}
 	now := s.ledger.Date().UnixMilli()

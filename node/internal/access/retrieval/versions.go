@@ -2,7 +2,10 @@ package retrieval
 
 import (
 	"context"
+	"errors"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -13,6 +16,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 func idOf(v registry.Version) string {
@@ -43,25 +47,79 @@ func (s *Service) addVersions(ctx context.Context, e *itemlist.Entry, v *nodepb.
 	return lineage.Err()
 }
 
+// followItems gives a request the present IDs of its items that have left a blocked record. One that has changed on its way since the
+// approval keeps its old ID, and so is not covered.
+func (s *Service) followItems(a *asked) {
+	a.request = a.made
+	state, named := s.ledger.State(), a.made.GetSelection().GetItems()
+	present := recordinfo.PresentIDs(state, named...)
+	if slices.Equal(present, named) {
+		return
+	}
+
+	a.request, a.changed = proto.CloneOf(a.made), map[item.ID]error{}
+	var items []string
+	for i, text := range present {
+		if text != named[i] && a.GetDecision().GetApproved() {
+			from, _ := item.ParseID(named[i]) // only an ID can have moved
+			to, _ := item.ParseID(text)
+			if a.changed[to] = a.checkMove(state, from, to); a.changed[to] != nil {
+				text = named[i]
+			}
+		}
+		if !slices.Contains(items, text) {
+			items = append(items, text)
+		}
+	}
+	a.request.Selection.Items = items
+}
+
+// checkMove is [asked.checkVersions] for those that lie between two IDs of an item.
+func (a *asked) checkMove(state *registry.State, from, to item.ID) error {
+	rec, err := state.RecordByNumber(from.Record)
+	if err != nil {
+		return err
+	}
+
+	lineage := state.Lineage()
+	later := lineage.Later(registry.Version{Record: rec, Ordinal: from.Ordinal})
+	reached := slices.IndexFunc(later, func(v registry.Version) bool { return v.Record.GetNumber() == to.Record })
+	return errors.Join(a.checkVersions(from, later[:reached+1]), lineage.Err())
+}
+
+// isSinceApproval reports a record that the approver cannot have seen.
+func (a *asked) isSinceApproval(rec *registrypb.Record) bool {
+	return rec.GetRegisteredAtMillis() > a.GetDecision().GetDecidedAtMillis() || a.approvedBefore(rec)
+}
+
+// checkVersions refuses an item if one of some later versions has brought other files or a stricter label since the approval.
+func (a *asked) checkVersions(id item.ID, later []registry.Version) error {
+	for _, v := range later {
+		if a.isSinceApproval(v.Record) && (!v.Link.GetSameFiles() || v.Link.GetTightened()) {
+			return errChanged(id, v)
+		}
+	}
+	return nil
+}
+
+func errChanged(id item.ID, later registry.Version) error {
+	return message.New("use.item_changed", "item", id.String(), "later", idOf(later)).Wrap(rpc.ErrDenied)
+}
+
 // checkNotChanged refuses an item under a reader's request once a later version has other files or a stricter label. Its approver has not
-// seen that, and the earlier files may be another person's.
+// seen that, and the earlier files may be another person's. A unit goes on getting the version that it has named, unless that is blocked.
 func (s *Service) checkNotChanged(a *asked, c *itemlist.Current) error {
-	if a.byUnit() {
-		return nil
+	if err := a.changed[c.ID]; err != nil || a.byUnit() {
+		return err
 	}
 
 	lineage := s.ledger.State().Lineage()
-	isSince := func(v registry.Version) bool {
-		return v.Record.GetRegisteredAtMillis() > a.GetDecision().GetDecidedAtMillis() || a.approvedBefore(v.Record)
-	}
-	for _, later := range lineage.Later(c.Version()) {
-		if isSince(later) && (!later.Link.GetSameFiles() || later.Link.GetTightened()) {
-			return message.New("use.item_changed", "item", c.ID.String(), "later", idOf(later)).Wrap(rpc.ErrDenied)
-		}
+	if err := a.checkVersions(c.ID, lineage.Later(c.Version())); err != nil {
+		return err
 	}
 	for _, cancelled := range lineage.Beside(c.Version()) { // its label has stayed
-		if isSince(cancelled) && cancelled.Link.GetTightened() {
-			return message.New("use.item_changed", "item", c.ID.String(), "later", idOf(cancelled)).Wrap(rpc.ErrDenied)
+		if a.isSinceApproval(cancelled.Record) && cancelled.Link.GetTightened() {
+			return errChanged(c.ID, cancelled)
 		}
 	}
 	return lineage.Err()
