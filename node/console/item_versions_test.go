@@ -41,3 +41,14 @@ func TestAnAppraisalSaysWhichItemsGoAsOtherVersions(t *testing.T) {
 		t.Errorf("want one item marked as another version:\n%s", page)
 	}
 }
+
+func TestAnAppraisalSaysWhichItemsHaveMovedAwayFromIt(t *testing.T) {
+	const old, present = "330000-2026-000008-3-0002", "330000-2026-000009-1-0001"
+	n := newFakeNode(identity.Registrar)
+	n.replies["Disposals/Show"] = &nodepb.Disposal{Id: "ab", State: "done", Items: []*nodepb.DisposedRecord{{Number: old, MovedTo: present}}}
+
+	page := n.serve(httptest.NewRequest(http.MethodGet, "/disposals/show?id=ab", nil)).Body.String()
+	if !strings.Contains(page, "已另行登记为 "+present) && !strings.Contains(page, "registered again as "+present) {
+		t.Errorf("want the item's new ID:\n%s", page)
+	}
+}

@@ -76,13 +76,14 @@ type disposedRecordView struct {
 	Code        string `json:"code,omitempty"`         // of an item
 	SharedFiles uint32 `json:"shared_files,omitempty"` // of an item: they stay with another one
 	VersionOf   string `json:"version_of,omitempty"`   // it is destroyed as another version of that
+	MovedTo     string `json:"moved_to,omitempty"`     // it is not destroyed, since a purge of other items has made it that
 }
 
 func disposedOf(all []*nodepb.DisposedRecord) (views []disposedRecordView) {
 	for _, r := range all {
 		views = append(views, disposedRecordView{Number: r.GetNumber(), Title: r.GetTitle(), Verdict: cmp.Or(keptUntil(r.GetKeepUntilMillis()), "destroy"),
 			Destroyed: term.Instant(r.GetDestroyedAtMillis()), Held: r.GetHeld(), Code: r.GetCode(), SharedFiles: r.GetSharedFiles(),
-			UnverifiedImport: r.GetUnverifiedImport(), VersionOf: r.GetVersionOf()})
+			UnverifiedImport: r.GetUnverifiedImport(), VersionOf: r.GetVersionOf(), MovedTo: r.GetMovedTo()})
 	}
 	return views
 }
@@ -168,6 +169,8 @@ func (v disposalView) text(w io.Writer) {
 		switch {
 		case r.Destroyed != "":
 			what = "destroyed " + r.Destroyed
+		case r.MovedTo != "":
+			what = "not destroyed: registered again as " + r.MovedTo + ", which needs a new appraisal"
 		case r.Verdict == "destroy" && r.Held:
 			what = "to be destroyed, and held (暂缓)"
 		case r.Verdict == "destroy":

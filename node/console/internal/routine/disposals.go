@@ -237,6 +237,8 @@ func (r *Request) verdict(rec *nodepb.DisposedRecord) Cell {
 		return text(r.word("verdict", "permanent"))
 	case until != 0:
 		return text(r.Text("disposal.kept_until", day(until-1)))
+	case rec.GetMovedTo() != "":
+		return Cell{Text: r.Text("disposal.moved_to", rec.GetMovedTo()), Mood: look}
 	case rec.GetHeld():
 		return Cell{Text: r.Text("disposal.held"), Mood: look}
 	}

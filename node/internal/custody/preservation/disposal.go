@@ -198,11 +198,11 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	report, err := appraisal.Parse([]byte(req.GetReport()))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
-	}
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, err
+	}
+	report, text, err := s.withPresentIDs(req.GetReport())
+	if err != nil {
 		return nil, err
 	}
 	a := &registrypb.Appraisal{Id: make([]byte, tlog.SeedSize), Authority: s.cfg.Centre, WaitMillis: s.cfg.Current().DisposalWait.Milliseconds()}
@@ -231,9 +231,9 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 	}
 	slices.SortFunc(a.Records, func(x, y *registrypb.Appraised) int { return cmp.Compare(x.GetSeq(), y.GetSeq()) })
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
-	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{hiddenReport: req.GetReport(), keyring.HiddenPreparedBy: by}}
+	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{hiddenReport: text, keyring.HiddenPreparedBy: by}}
 	rand.Read(hidden.Seed)
-	if a.Report, err = hidden.NoticeDigest(tlog.NoticeReason, req.GetReport()); err != nil {
+	if a.Report, err = hidden.NoticeDigest(tlog.NoticeReason, text); err != nil {
 		return nil, err
 	}
 	if a.PreparedBy, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
@@ -379,9 +379,6 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 		return nil, err
 	}
 	a := d.GetAppraisal()
-	if err := s.checkExtended(a); err != nil {
-		return nil, err
-	}
 	hidden, err := s.opened(a)
 	if err != nil {
 		return nil, err
@@ -406,7 +403,10 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 		return nil, err
 	}
 	approval := &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}}
-	extended := extendedBy(a)
+	extended, err := s.withLaterRecords(extendedBy(a))
+	if err != nil {
+		return nil, err
+	}
 	if err := s.readTermsLater(ctx, extended...); err != nil {
 		return nil, err
 	}
@@ -496,6 +496,9 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 		return nil, fmt.Errorf("%d records of appraisal %.12s: %w", held, req.GetId(), registry.ErrHeld)
 	}
 	if err := s.checkVersions(x.doomed()); err != nil {
+		return nil, err
+	}
+	if err := s.checkScannedGo(x.doomed()); err != nil {
 		return nil, err
 	}
 	var waits []string
@@ -660,6 +663,8 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 			Held: s.isHeld(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
 		if bytes.Equal(rec.GetDisposal(), d.GetAppraisal().GetId()) {
 			r.DestroyedAtMillis = rec.GetDestroyedAtMillis()
+		} else if x.GetKeepUntilMillis() == 0 {
+			r.MovedTo = movedTo(s.ledger.State().Lineage(), registry.Version{Record: rec})
 		}
 		r.Title, r.Files, r.SizeBytes = recordinfo.TitleOf(s.records.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
 		if registry.Blocked(rec) {

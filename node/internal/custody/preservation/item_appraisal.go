@@ -272,32 +272,10 @@ func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) (left 
 
 // itemGoneAt returns when an appraised item was destroyed, in milliseconds; 0 if it was not.
 func itemGoneAt(lineage *registry.Lineage, v registry.Version) int64 {
-	if at := registry.ItemDestroyedAt(v.Record, v.Ordinal); at != 0 || outlivesPurge(lineage, v) {
+	if at := registry.ItemDestroyedAt(v.Record, v.Ordinal); at != 0 || movedTo(lineage, v) != "" {
 		return at
 	}
 	return v.Record.GetDestroyedAtMillis()
-}
-
-// outlivesPurge reports whether a purge has destroyed the record of an item that has a later version, as in a remainder. An appraisal of
-// the purged version no longer reaches it.
-func outlivesPurge(lineage *registry.Lineage, v registry.Version) bool {
-	purgedAt := v.Record.GetPurgedAtMillis()
-	return purgedAt != 0 && purgedAt == v.Record.GetDestroyedAtMillis() && len(lineage.Later(v)) > 0
-}
-
-// checkExtended refuses an appraisal that gives a longer term to what has outlived a purge. The registry would pass that verdict over.
-func (s *Service) checkExtended(a *registrypb.Appraisal) error {
-	lineage := s.ledger.State().Lineage()
-	for _, seq := range extendedBy(a) {
-		rec, err := s.ledger.State().RecordBySeq(seq)
-		if err != nil {
-			return err
-		}
-		if outlivesPurge(lineage, registry.Version{Record: rec}) {
-			return message.New("purge.since_appraisal", "record", rec.GetNumber()).Wrap(rpc.ErrState)
-		}
-	}
-	return lineage.Err()
 }
 
 // itemViews shows the items of an appraisal. They have only their IDs for a caller who may not read their record, and once its list is gone.
@@ -320,7 +298,8 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: isHeld(ordinal),
 				UnverifiedImport: unverified}
 			if x.GetKeepUntilMillis() == 0 {
-				v.DestroyedAtMillis = itemGoneAt(lineage, registry.Version{Record: rec, Ordinal: id.Ordinal})
+				appraised := registry.Version{Record: rec, Ordinal: id.Ordinal}
+				v.DestroyedAtMillis, v.MovedTo = itemGoneAt(lineage, appraised), movedTo(lineage, appraised)
 			}
 			if id.Ordinal <= len(items) {
 				it := &items[ordinal-1]
