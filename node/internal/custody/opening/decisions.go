@@ -32,21 +32,21 @@ type decision struct {
 	ScansEnded  uint64 `json:"scans_ended,omitempty"`  // position of the newest notice that had ended a scan of the record's items
 	Versions    uint64 `json:"versions,omitempty"`     // see [Service.versionsSeen]
 
+	Passed     bool `json:"passed,omitempty"`     // it has opened an earlier version
+	Controlled bool `json:"controlled,omitempty"` // that version had the opinion 控制
+
 	atMillis int64
 }
 
 // decisions returns the last decision on each item of a record, unless a stricter label or opinion, or a doubt about its pages, has ended it.
 func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
-	return s.decisionsOf(ctx, rec, knownDecisions{})
-}
-
-// decisionsOf is [Service.decisions] for a question that has read no record yet.
-func (s *Service) decisionsOf(ctx context.Context, rec *registrypb.Record, known knownDecisions) (map[int]*decision, error) {
-	if rec.GetTransferredAtMillis() == 0 { // an earlier opening waits for the archive's custody
-		return s.decisionsAfter(ctx, rec, nil)
+	if rec.GetTransferredAtMillis() != 0 {
+		return s.decisionsWith(ctx, rec, knownDecisions{byPosition: map[uint64]map[int]*decision{}})
 	}
-	known.byPosition = map[uint64]map[int]*decision{}
-	return s.decisionsWith(ctx, rec, known)
+
+	last, err := s.decisionsAfter(ctx, rec, nil)
+	maps.DeleteFunc(last, func(_ int, d *decision) bool { return d.Passed }) // an earlier opening waits for the archive's custody
+	return last, err
 }
 
 // decisionsWith is [Service.decisions] whoever has custody.
@@ -70,7 +70,7 @@ func (s *Service) decisionsWith(ctx context.Context, rec *registrypb.Record, kno
 func (s *Service) decisionsAfter(ctx context.Context, rec *registrypb.Record, passed map[int]*decision) (map[int]*decision, error) {
 	last, err := s.registeredDecisions(rec.GetSeq(), passed)
 	if err == nil {
-		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropClosedByVolume(ctx, rec, last),
+		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropControlledAtTransfer(rec, last), s.dropClosedByVolume(ctx, rec, last),
 			s.dropUnchecked(ctx, rec, last), s.dropScanEndedSince(rec, last), s.followVersions(rec, last))
 	}
 	return last, err
@@ -176,6 +176,7 @@ func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningReques
 	if err := s.admit(ctx); err != nil {
 		return nil, err
 	}
+	ids = recordinfo.PresentIDs(s.c.Ledger.State(), ids...)
 	if req.GetDecision() == stateOpened {
 		if err := s.searchScans(ctx, ids); err != nil {
 			return nil, err

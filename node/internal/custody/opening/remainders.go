@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/status/message"
 	"dengbei/registry"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -63,6 +64,7 @@ func (s *Service) Carry(ctx context.Context, blocked, later *registrypb.Record) 
 		if at < 0 {
 			at, carried = len(carried), append(carried, &decision{
 				State: d.State, Reason: reason, Inherited: d.Inherited, PagesWarned: d.PagesWarned, ScansEnded: d.ScansEnded, Versions: later.GetSeq(),
+				Passed: d.Passed, Controlled: d.Controlled,
 			})
 		}
 		carried[at].Items = append(carried[at].Items, ordinal)
@@ -78,7 +80,25 @@ func (s *Service) Carry(ctx context.Context, blocked, later *registrypb.Record) 
 
 // differsInItemsAlone reports whether two decisions can be carried as one.
 func (d *decision) differsInItemsAlone(other *decision) bool {
-	return d.State == other.State && d.Inherited == other.Inherited && d.PagesWarned == other.PagesWarned && d.ScansEnded == other.ScansEnded
+	sawTheSame := d.Inherited == other.Inherited && d.PagesWarned == other.PagesWarned && d.ScansEnded == other.ScansEnded
+	return d.State == other.State && sawTheSame && d.Passed == other.Passed && d.Controlled == other.Controlled
+}
+
+// decisionsBehindBlocks returns those that a record would have without any block, once it is in the archive's custody.
+func (s *Service) decisionsBehindBlocks(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
+	return s.decisionsWith(ctx, rec, knownDecisions{byPosition: map[uint64]map[int]*decision{}, behindBlocks: true})
+}
+
+// dropControlledAtTransfer ends the openings that were carried to a record before its transfer, if the unit has said 控制 then.
+func (s *Service) dropControlledAtTransfer(rec *registrypb.Record, last map[int]*decision) error {
+	isUnwarned := func(d *decision) bool { return d.Passed && !d.Controlled }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(last)), isUnwarned) {
+		return nil
+	}
+
+	opinion, err := s.transferredOpinion(rec)
+	maps.DeleteFunc(last, func(_ int, d *decision) bool { return isUnwarned(d) && opinion == intake.OpeningControlled })
+	return err
 }
 
 // movedDecisions returns those that were in force for the items of a remainder, by their new ordinals.
@@ -87,7 +107,7 @@ func (s *Service) movedDecisions(ctx context.Context, blocked, remainder *regist
 	if err != nil {
 		return nil, err
 	}
-	before, err := s.decisionsOf(ctx, old, knownDecisions{behindBlocks: true})
+	before, err := s.decisionsBehindBlocks(ctx, old)
 	if err != nil || len(before) == 0 {
 		return nil, err
 	}
@@ -108,7 +128,7 @@ func (s *Service) movedDecisions(ctx context.Context, blocked, remainder *regist
 // inheritedDecisions returns those that would be in force without the block, for the items that have a version in the blocked record.
 // It has no opening of a classified item.
 func (s *Service) inheritedDecisions(ctx context.Context, blocked, later *registrypb.Record) (map[int]*decision, error) {
-	all, err := s.decisionsOf(ctx, later, knownDecisions{behindBlocks: true})
+	all, err := s.decisionsBehindBlocks(ctx, later)
 	if err != nil {
 		return nil, err
 	}

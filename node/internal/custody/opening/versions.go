@@ -110,10 +110,10 @@ func (s *Service) openingsFrom(ctx context.Context, earlier, rec *registrypb.Rec
 	passed := map[int]*decision{}
 	for i, c := range now {
 		was, d := before[i], *decided[there[i]]
-		wasControlled := transfer.OpeningOf(was.Item, opinionBefore) == intake.OpeningControlled
-		isControlled := transfer.OpeningOf(c.Item, opinion) == intake.OpeningControlled
 		isAsReviewed := d.reviewedDescription(was.Item) == was.Item && hasSameDescription(was.Item, c.Item) && hasSamePages(was, c)
-		if !isAsReviewed || (isControlled && !wasControlled) {
+		d.Passed, d.Controlled = true, transfer.OpeningOf(was.Item, opinionBefore) == intake.OpeningControlled
+		isControlled := transfer.OpeningOf(c.Item, opinion) == intake.OpeningControlled
+		if !isAsReviewed || (isControlled && !d.Controlled) {
 			continue
 		}
 
