@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
@@ -130,6 +131,7 @@ func (s *Service) checkItems(ctx context.Context, texts []string) (ids []string,
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 		}
+		id = recordinfo.PresentID(s.c.Ledger.State(), id)
 		if id.Record, err = s.checkRecord(ctx, id.Record); err != nil {
 			return nil, err
 		}

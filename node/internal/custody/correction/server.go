@@ -122,11 +122,11 @@ func (s *Service) read(ctx context.Context, req *nodepb.CorrectItemRequest) (*re
 	if err != nil {
 		return nil, err
 	}
-	metadata, err := edit(id, e.Item.Metadata, req.GetChanges())
+	metadata, err := edit(e.ID, e.Item.Metadata, req.GetChanges())
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.revise(e.Record, label, id, e.Item, metadata)
+	r, err := s.revise(e.Record, label, e.ID, e.Item, metadata)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
@@ -44,6 +45,7 @@ func (s *Service) questionAbout(ctx context.Context, text string) (q itemindex.Q
 	if err != nil {
 		return q, nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
+	id = recordinfo.PresentID(s.cfg.Ledger.State(), id)
 	if rec, err = s.cfg.Ledger.State().RecordByNumber(id.Record); err != nil {
 		return q, nil, err
 	}
