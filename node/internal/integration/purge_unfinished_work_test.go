@@ -1,8 +1,10 @@
 package integration
 
 import (
+	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/opening"
@@ -11,6 +13,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
@@ -31,25 +34,68 @@ func TestAPurgeDoesNotCarryOutTheVerdictOnANeighbour(t *testing.T) {
 	if classified.GetDestroyedAtMillis() == 0 || neighbour.GetDestroyedAtMillis() != 0 || d.GetDestroyedItems() != 1 {
 		t.Errorf("the appraisal is %v; want only the classified item destroyed", d)
 	}
+	if classified.GetMovedTo() != "" || neighbour.GetMovedTo() != servicetest.ItemID(p.remainder().rec, 1) {
+		t.Errorf("the appraisal is %v; want the neighbour's new ID", d)
+	}
 	if d.GetState() != preservation.DisposalDone {
 		t.Errorf("the appraisal is %s, although no order can follow it", d.GetState())
 	}
 
-	c.Destroy(servicetest.ItemID(p.remainder().rec, 1))
+	c.Destroy(servicetest.ItemID(rec, 2))
 	p.wantStored(false, "周一开会")
+	p.wantStored(true, "当夜无事")
 }
 
-func TestALongerTermIsNotApprovedForNothing(t *testing.T) {
+func TestTheScansOfAMovedItemAreNotDestroyedWithoutIt(t *testing.T) {
 	t.Parallel()
-	c, rec := newCorrectable(t, threeItems())
-	p := purging{c.Centre, t, rec}
-	report := servicetest.ReportUntil(t, appraisal.Permanent, &registrypb.Record{Number: servicetest.ItemID(rec, 2)})
-	d, err := c.Server.Appraise(c.Caller(t, "registrar", identity.Registrar), &nodepb.AppraiseRequest{Report: report})
+	c := scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)), threeItems())
+	c.scan("", "清晰")
+	p := purging{c.Centre, t, c.rec}
+	d, err := c.Decide(appraisal.Destroy, c.id(2))
 	must(t, err, p.block(1), p.approve(false, 1))
-	p.finish()
+	p.awaitOrders()
 
-	if d, err = c.Server.Approve(c.Caller(t, "deputy", identity.Registrar), &nodepb.DecideDisposalRequest{Id: d.GetId()}); err == nil {
-		t.Errorf("the appraisal is %v, although its term reaches no item", d)
+	if _, err := c.Release(d); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("the release: %v; want it refused", err)
+	}
+	p.wantStored(true, "周一开会", "清晰")
+
+	must(t, errorOf(c.Server.Stop(c.staff, &nodepb.DecideDisposalRequest{Id: d.GetId(), Reason: "重新鉴定"})))
+	c.Destroy(c.id(2))
+	p.wantStored(false, "周一开会", "清晰")
+}
+
+func TestALongerTermReachesAnItemThatHasMovedSinceItsAppraisal(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		ordinal int // 0 for the record
+		last    string
+	}{"of the item": {2, "值班记录 permanent C.txt"}, "of its record": {0, "值班记录 permanent appraised C.txt"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, rec := newCorrectable(t, threeItems())
+			p, named := purging{c.Centre, t, rec}, rec
+			if tt.ordinal != 0 {
+				named = &registrypb.Record{Number: servicetest.ItemID(rec, tt.ordinal)}
+			}
+			report := servicetest.ReportUntil(t, appraisal.Permanent, named)
+			d, err := c.Server.Appraise(c.Caller(t, "registrar", identity.Registrar), &nodepb.AppraiseRequest{Report: report})
+			must(t, err, p.block(1), p.approve(false, 1))
+			p.finish()
+			wantDue := func(want int) {
+				t.Helper()
+				c.Catalogued(t)
+				must(t, errorOf(c.Preservation.ReadTerms(t.Context(), time.Now())))
+				if reminded, err := c.Preservation.Unappraised(t.Context(), time.Now()); len(c.Due(0)) != want || reminded != want || err != nil {
+					t.Errorf("due are %q, with reminders of %d, %v; want %d", c.Due(0), reminded, err, want)
+				}
+			}
+			wantDue(1)
+
+			must(t, errorOf(c.Server.Approve(c.Caller(t, "deputy", identity.Registrar), &nodepb.DecideDisposalRequest{Id: d.GetId()})))
+			wantWork(t, c.Centre, p.remainder().rec, "会议通知 10 appraised B.txt", tt.last)
+			wantDue(0)
+		})
 	}
 }
 
@@ -100,6 +146,47 @@ func TestInheritedReviewsOutliveThePurgeOfAnotherItem(t *testing.T) {
 				p.finish()
 			}
 			wantReviews("after the purge")
+		})
+	}
+}
+
+func TestOpeningsWaitForTheTransferOfAnAmendmentThroughAPurge(t *testing.T) {
+	t.Parallel()
+	rows := []string{"J-1,招工,a.txt", "J-2,处分,b.txt", "J-3,布防,c.txt"}
+	for name, tt := range map[string]struct {
+		amended []string
+		opinion string
+	}{
+		"the amendment has the classified item": {rows, ""},
+		"it has left it out":                    {rows[:2], ""},
+		"the unit says 控制 at its transfer":      {rows[:2], intake.OpeningControlled},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, first := newCorrectable(t, amendedTable(rows...))
+			reviewFirstTwo(t, c.Centre, first)
+			last := c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: first.GetNumber()}, amendedTable(tt.amended...))
+			c.ListItems(t)
+
+			p := purging{c.Centre, t, first}
+			must(t, p.block(3))
+			if amendment := (purging{c.Centre, t, last}); len(tt.amended) == len(rows) {
+				must(t, amendment.approve(false, 3))
+				amendment.finish()
+				last = amendment.remainder().rec
+			}
+			must(t, p.approve(false, 3))
+			p.finish()
+
+			id := servicetest.ItemID(last, 1)
+			if c.ShownItem(t, id).GetOpened() {
+				t.Error("the item is opened before the archive has custody")
+			}
+			c.Catalogued(t)
+			c.TransferredWith(t, &nodepb.OpeningOpinionRequest{Opening: tt.opinion, Reason: "涉及个人"}, last.GetNumber())
+			if got, want := c.ShownItem(t, id).GetOpened(), tt.opinion == ""; got != want {
+				t.Errorf("after the transfer it is opened: %t; want %t", got, want)
+			}
 		})
 	}
 }

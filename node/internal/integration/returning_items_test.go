@@ -269,7 +269,7 @@ func TestItemsThatProveClassifiedLaterArePurgedToo(t *testing.T) {
 	h.wantNewest(secondWorkedOn, thirdWorkedOn)
 
 	rest := p.remainder()
-	wantErrors(t, []refusal{{"by a block alone", p.block(3), rpc.ErrState}, {"by a block of its new ID", rest.block(2), nil}})
+	must(t, p.block(3)) // under its old ID
 	must(t, rest.approve(false, 2))
 	p.awaitOrders()
 	h.wantNewest(secondWorkedOn)
