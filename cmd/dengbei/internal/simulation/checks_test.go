@@ -31,8 +31,9 @@ func (w *world) quiet() {
 }
 
 // awaitIdle returns when all replicas have one state, and no node reports work on it. The witnesses then have every position.
+// A longer step would be an absence, and the officers' word on each would give the nodes new work for ever.
 func (w *world) awaitIdle() {
-	w.eventually(func() {
+	w.eventuallyInSteps(time.Minute, func() {
 		var applied uint64
 		for _, c := range slices.Repeat(w.running(), 2) { // the last centre's work may have given the first one more
 			s := c.status()

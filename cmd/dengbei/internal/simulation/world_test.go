@@ -168,6 +168,11 @@ func (w *world) try(s step) {
 //
 // It fails with the violation that it saw most often. The last one may only be an effect of moving the clock.
 func (w *world) eventually(f func()) {
+	w.eventuallyInSteps(4*time.Minute, f) // less than the tolerance between the voters' clocks
+}
+
+// eventuallyInSteps is eventually with the longest step of the clock.
+func (w *world) eventuallyInSteps(longest time.Duration, f func()) {
 	end, skip := realTime()+*patience, 15*time.Second
 	tell, told := realTime()+10*time.Second, false
 	seen, commonest := map[violation]int{}, violation{}
@@ -195,7 +200,7 @@ func (w *world) eventually(f func()) {
 			if skip >= time.Minute { // with the time since its last round, that can look like a resume
 				w.vouchWhereCutOff()
 			}
-			skip = min(2*skip, 4*time.Minute) // less than the tolerance between the voters' clocks
+			skip = min(2*skip, longest)
 		}
 		time.Sleep(pause)
 	}
