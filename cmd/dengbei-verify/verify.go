@@ -330,6 +330,9 @@ func (o *options) printFiles(w io.Writer, out outcome) error {
 	case out.files.Holds() && out.files.Absent > 0:
 		text = t.Text("verify.files_partial", "dir", out.dir, "files", strconv.FormatInt(out.files.Files, 10), "bytes", strconv.FormatInt(out.files.Bytes, 10),
 			"absent", strconv.FormatInt(out.files.Absent, 10))
+	case out.files.Holds() && len(out.files.Remnants) > 0:
+		text = t.Text("verify.files_remnants", "dir", out.dir, "files", strconv.FormatInt(out.files.Files, 10), "bytes", strconv.FormatInt(out.files.Bytes, 10),
+			"absent", strconv.Itoa(len(out.files.Destroyed)+len(out.files.Remnants)))
 	case out.files.Holds() && len(out.files.Destroyed) > 0:
 		text = t.Text("verify.files_destroyed", "dir", out.dir, "files", strconv.FormatInt(out.files.Files, 10), "bytes", strconv.FormatInt(out.files.Bytes, 10),
 			"destroyed", strconv.Itoa(len(out.files.Destroyed)))
@@ -348,6 +351,11 @@ func (o *options) printFiles(w io.Writer, out outcome) error {
 	}
 	for _, path := range out.files.Destroyed {
 		if _, err := fmt.Fprintln(w, t.Text("verify.destroyed", "path", path)); err != nil {
+			return err
+		}
+	}
+	for _, path := range out.files.Remnants {
+		if _, err := fmt.Fprintln(w, t.Text("verify.remnant", "path", path)); err != nil {
 			return err
 		}
 	}

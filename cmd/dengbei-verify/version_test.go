@@ -42,7 +42,7 @@ func TestLaterVersionIsNotCalledAltered(t *testing.T) {
 		{strings.Join(codes, "\n"), nil, exitUnread},
 		{withFormat("dengbei/status/v2"), []string{genuine, "--status"}, exitUnread},
 		{"dengbei/policy-history/v2\n", []string{genuine, "--history"}, exitUnread},
-		{"dengbei/item-order/v2\n", []string{genuine, "--files", filepath.Join(golden, "bag"), "--order"}, exitUnread},
+		{"dengbei/item-order/v3\n", []string{genuine, "--files", filepath.Join(golden, "bag"), "--order"}, exitUnread},
 		{"dengbei/item-proof/v2\n{}\n", nil, exitDoesNotHold},
 		{"dengbei/item-proof/v3\n{}\n", nil, exitDoesNotHold},
 		{withFormat("dengbei/certificate/v1"), nil, exitDoesNotHold},

@@ -63,9 +63,10 @@ type FileReport struct {
 	Absent  int64             `json:"absent,omitempty"`  // registered files that [VerifySomeFiles] did not find
 
 	Destroyed []string `json:"destroyed,omitempty"` // registered files that are gone by a [VerifiedOrder]
+	Remnants  []string `json:"remnants,omitempty"`  // absent files that it names among [Order.Remnants]
 }
 
-// Holds reports whether every registered file is there, unchanged, and no other; those in Absent and Destroyed apart.
+// Holds reports whether every registered file is there, unchanged, and no other; those in Absent, Destroyed and Remnants apart.
 func (r FileReport) Holds() bool { return len(r.Problems) == 0 }
 
 // Undecided reports whether the only problem is that files could not be read.
@@ -77,7 +78,9 @@ func (r FileReport) Undecided() bool {
 type entry struct {
 	sha256, sm3       [32]byte
 	hasSHA256, hasSM3 bool
-	seen, destroyed   bool
+	seen              bool
+
+	destroyed, remnant bool // by an order
 }
 
 // algorithm is one of the two digests of a bag.
@@ -109,16 +112,16 @@ func algorithms() [2]algorithm {
 // ctx ended. Links are never followed. Tag files beside the manifests are not certified and not looked at, except that files
 // may lie under the safe names in [restored.MappingFile].
 func VerifyFiles(ctx context.Context, v *Verified, dir string) (FileReport, error) {
-	return verifyFiles(ctx, v, dir, false, nil)
+	return verifyFiles(ctx, v, dir, false, excusedLines{})
 }
 
 // VerifySomeFiles is [VerifyFiles] for a bag of which only some files were restored. Those that are not there are counted in Absent and
 // are no problem, unless no file is there at all.
 func VerifySomeFiles(ctx context.Context, v *Verified, dir string) (FileReport, error) {
-	return verifyFiles(ctx, v, dir, true, nil)
+	return verifyFiles(ctx, v, dir, true, excusedLines{})
 }
 
-func verifyFiles(ctx context.Context, v *Verified, dir string, partial bool, destroyedLines [][2]int) (FileReport, error) {
+func verifyFiles(ctx context.Context, v *Verified, dir string, partial bool, excused excusedLines) (FileReport, error) {
 	report := FileReport{Problems: []FileProblem{}}
 	for _, a := range algorithms() {
 		if _, ok := v.Value(a.field); !ok {
@@ -149,7 +152,9 @@ func verifyFiles(ctx context.Context, v *Verified, dir string, partial bool, des
 				e = &entry{}
 				entries[l.path] = e
 			}
-			e.destroyed = e.destroyed || a.field == tlog.FieldManifestSHA256 && hasLine(destroyedLines, n+1)
+			if a.field == tlog.FieldManifestSHA256 {
+				e.destroyed, e.remnant = hasLine(excused.destroyed, n+1), hasLine(excused.remnants, n+1)
+			}
 			if !a.set(e, l.digest) {
 				report.add(l.path, ProblemManifestMalformed, "listed twice in "+a.manifest)
 			}
@@ -170,10 +175,12 @@ func verifyFiles(ctx context.Context, v *Verified, dir string, partial bool, des
 		report.Problems = slices.DeleteFunc(report.Problems, func(p FileProblem) bool { return p.Problem == ProblemMissing && entries[p.Path] != nil })
 		report.Absent = int64(all - len(report.Problems))
 	}
-	if v.PayloadFiles >= 0 && report.Holds() && report.Absent == 0 && len(report.Destroyed) == 0 && (report.Files != v.PayloadFiles || report.Bytes != v.PayloadBytes) {
+	isWhole := report.Holds() && report.Absent == 0 && len(report.Destroyed)+len(report.Remnants) == 0
+	if v.PayloadFiles >= 0 && isWhole && (report.Files != v.PayloadFiles || report.Bytes != v.PayloadBytes) {
 		report.add("data", ProblemPayload, fmt.Sprintf("%d files of %d bytes; registered %d of %d", report.Files, report.Bytes, v.PayloadFiles, v.PayloadBytes))
 	}
 	slices.Sort(report.Destroyed)
+	slices.Sort(report.Remnants)
 	slices.SortFunc(report.Problems, func(a, b FileProblem) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Problem, b.Problem))
 	})
@@ -182,6 +189,16 @@ func verifyFiles(ctx context.Context, v *Verified, dir string, partial bool, des
 
 func (r *FileReport) add(path string, p Problem, detail string) {
 	r.Problems = append(r.Problems, FileProblem{Path: path, Problem: p, Detail: detail})
+}
+
+// excuse lists an absent file if an order names it, and reports whether one does.
+func (r *FileReport) excuse(path string, e *entry) bool {
+	if e.destroyed {
+		r.Destroyed = append(r.Destroyed, path)
+	} else if e.remnant {
+		r.Remnants = append(r.Remnants, path)
+	}
+	return e.destroyed || e.remnant
 }
 
 // applyMapping moves entries to the paths that the bag's mapping file gives them. A mapping with a fault moves none.
@@ -235,11 +252,9 @@ func compare(ctx context.Context, root *os.Root, entries map[string]*entry, usab
 	switch info, err := root.Lstat("data"); {
 	case errors.Is(err, fs.ErrNotExist):
 		for path, e := range entries {
-			if e.destroyed {
-				report.Destroyed = append(report.Destroyed, path)
-			}
+			report.excuse(path, e)
 		}
-		if len(report.Destroyed) < max(len(entries), 1) {
+		if len(report.Destroyed)+len(report.Remnants) < max(len(entries), 1) {
 			report.add("data", ProblemMissing, "")
 		}
 		return nil
@@ -308,9 +323,7 @@ func compare(ctx context.Context, root *os.Root, entries map[string]*entry, usab
 	for path, e := range entries {
 		switch {
 		case e.seen, slices.ContainsFunc(unread, func(folder string) bool { return strings.HasPrefix(path, folder) }):
-		case e.destroyed:
-			report.Destroyed = append(report.Destroyed, path)
-		default:
+		case !report.excuse(path, e):
 			report.add(path, ProblemMissing, "")
 		}
 	}

@@ -11,7 +11,11 @@ import (
 	"dengbei/registry/tlog"
 )
 
-const orderFormat = "dengbei/item-order/v1"
+// Only an order with remnants has the second format, so that verifiers of release 0.6 read all others.
+const (
+	orderFormat        = "dengbei/item-order/v1"
+	remnantOrderFormat = "dengbei/item-order/v2"
+)
 
 // MaxOrderSize bounds an order file in bytes.
 const MaxOrderSize = 16 << 20
@@ -25,6 +29,9 @@ type Order struct {
 	ManifestSHA256 string        `json:"manifest_sha256"`
 	Destructions   []Destruction `json:"destructions"`
 	Lines          [][2]int      `json:"lines"` // of manifest-sha256.txt, from 1: the first and the last of each run, ascending
+
+	// Remnants are like Lines, for files with an earlier version of a destroyed item. They are still stored, and are not given out.
+	Remnants [][2]int `json:"remnants,omitempty"`
 
 	Handovers []Handover `json:"handovers,omitempty"` // from the record's authority to the one that signs, if its centre was closed
 }
@@ -46,18 +53,28 @@ type Destruction struct {
 }
 
 // AddLine adds a line of the manifest, which follows those that were added.
-func (o *Order) AddLine(line int) {
-	if n := len(o.Lines); n > 0 && o.Lines[n-1][1] == line-1 {
-		o.Lines[n-1][1] = line
-	} else {
-		o.Lines = append(o.Lines, [2]int{line, line})
+func (o *Order) AddLine(line int) { o.Lines = withLine(o.Lines, line) }
+
+// AddRemnant is [Order.AddLine] for Remnants.
+func (o *Order) AddRemnant(line int) { o.Remnants = withLine(o.Remnants, line) }
+
+func withLine(runs [][2]int, line int) [][2]int {
+	if n := len(runs); n > 0 && runs[n-1][1] == line-1 {
+		runs[n-1][1] = line
+		return runs
 	}
+	return append(runs, [2]int{line, line})
 }
 
 // Statement returns what the authority signs.
 func (o *Order) Statement() []byte {
+	format := orderFormat
+	if len(o.Remnants) > 0 {
+		format = remnantOrderFormat
+	}
+
 	text, _ := json.Marshal(o) // strings and numbers cannot fail
-	return fmt.Appendf(nil, "%s\n%s\n", orderFormat, text)
+	return fmt.Appendf(nil, "%s\n%s\n", format, text)
 }
 
 // Encode returns the order file.
@@ -66,8 +83,11 @@ func (o *Order) Encode(signature string) []byte { return append(o.Statement(), s
 // VerifiedOrder is an order that holds for one record.
 type VerifiedOrder struct {
 	record *Verified
-	lines  [][2]int
+	lines  excusedLines
 }
+
+// excusedLines are those of the manifest whose files may be absent.
+type excusedLines struct{ destroyed, remnants [][2]int }
 
 // VerifyOrder checks that an order file is about the record of a certificate and its manifest, and that the record's authority has signed it.
 // The file has no place in the log that dates it, so a key that the policy has retired does not count. The error is a [*RefusedError], or
@@ -92,7 +112,7 @@ func VerifyOrder(raw []byte, policy *tlog.Policy, v *Verified) (*VerifiedOrder, 
 	if policy.Origin() != v.Origin || !signedAt(policy, signer, math.MaxUint64, o.Statement(), string(parts[2])) {
 		return nil, refuse(RuleOrder, fmt.Errorf("no present key of authority %s in the policy signed the order: %w", signer, tlog.ErrSignature))
 	}
-	return &VerifiedOrder{record: v, lines: o.Lines}, nil
+	return &VerifiedOrder{record: v, lines: excusedLines{o.Lines, o.Remnants}}, nil
 }
 
 // signedAt reports whether a statement is signed with a key that an authority has at a position of the log.
@@ -114,7 +134,7 @@ func successorOf(policy *tlog.Policy, origin, authority string, handovers []Hand
 }
 
 // VerifyFiles is [VerifyFiles], or with partial [VerifySomeFiles], for the order's record. Files of the order that are not there are listed in
-// Destroyed and are no problem; those that are there must be as registered.
+// Destroyed or Remnants and are no problem; those that are there must be as registered.
 func (o *VerifiedOrder) VerifyFiles(ctx context.Context, dir string, partial bool) (FileReport, error) {
 	return verifyFiles(ctx, o.record, dir, partial, o.lines)
 }

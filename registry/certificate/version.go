@@ -13,7 +13,7 @@ import (
 
 // newestFormats has the newest version of each file that verifiers read.
 var newestFormats = []string{
-	formatName, statusFormat, inheritedProofFormat, orderFormat, strings.TrimSpace(reportHeader),
+	formatName, statusFormat, inheritedProofFormat, remnantOrderFormat, strings.TrimSpace(reportHeader),
 	"dengbei/reconciliation/v1", "dengbei/policy-history/v1", "c2sp.org/tlog-proof@v1",
 }
 

@@ -1,8 +1,10 @@
 package integration
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/use"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
@@ -188,4 +191,34 @@ func TestAnEarlierVersionThatCannotBeDestroyedIsNamedAndStaysIn(t *testing.T) {
 		return err
 	}))
 	wantEqual(t, "the readable set", wordsIn(strings.Join(onSet, " "), "移交.zip", "b.txt"), "b.txt")
+	v.wantRemnantExplained(first.GetNumber(), "data/移交.zip")
+}
+
+// wantRemnantExplained verifies the folder of a record on the readable set, which lacks one file.
+func (v *vault) wantRemnantExplained(number, absent string) {
+	t := v.t
+	folders, _ := filepath.Glob(filepath.Join(v.dir, "*/data/records/*", number))
+	read := func(name string) []byte {
+		content, err := os.ReadFile(filepath.Join(folders[0], name))
+		must(t, err)
+		return content
+	}
+	policy, err := v.Ledger.State().Policy()
+	must(t, err)
+	verified, err := certificate.Verify(read("certificate.txt"), policy)
+	must(t, err)
+	order, err := certificate.VerifyOrder(read("order.txt"), policy, verified)
+	must(t, err)
+
+	bag := filepath.Join(folders[0], "bag")
+	report, err := order.VerifyFiles(t.Context(), bag, false)
+	must(t, err)
+	wantEqual(t, "it holds, with remnants and destroyed files", fmt.Sprint(report.Holds(), report.Remnants, report.Destroyed), "true ["+absent+"] []")
+	report, err = certificate.VerifyFiles(t.Context(), verified, bag)
+	must(t, err)
+	wantEqual(t, "it holds without the order", report.Holds(), false)
+	wantEqual(t, "its page", wordsIn(string(read("index.html")), "未写入本套", `href="bag/data/%`), "未写入本套")
+
+	widened := bytes.Replace(read("order.txt"), []byte(`"remnants":[[1,1]]`), []byte(`"remnants":[[1,2]]`), 1)
+	wantErrors(t, []refusal{{"an order with a further line", errorOf(certificate.VerifyOrder(widened, policy, verified)), certificate.ErrRefused}})
 }

@@ -17,6 +17,7 @@ import (
 )
 
 // Order signs which files of a record were destroyed with their items. The registered orders name no files, but the snapshot whose notes do.
+// It also names the files that stay in because they have an earlier version of a destroyed item.
 func (s ItemsServer) Order(ctx context.Context, req *nodepb.ItemOrderRequest) (*nodepb.ItemOrderReply, error) {
 	rec, err := s.recordWithItems(ctx, req.GetNumber())
 	if err != nil {
@@ -40,7 +41,11 @@ func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodep
 				certificate.Destruction{Appraisal: hex.EncodeToString(v.GetAppraisal()), At: registry.FormatTime(at), Items: v.GetOrdinals()})
 		}
 	}
-	if len(order.Destructions) == 0 {
+	remnants, err := s.lists.RemnantFiles(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	if len(order.Destructions)+len(remnants) == 0 {
 		return nil, fmt.Errorf("no item of record %s was destroyed: %w", rec.GetNumber(), rpc.ErrState)
 	}
 	bag, err := s.repos.OpenReadableBag(ctx, rec)
@@ -56,6 +61,8 @@ func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodep
 		if line++; destroyed[path] {
 			order.AddLine(line)
 			reply.Files++
+		} else if remnants[path] {
+			order.AddRemnant(line)
 		}
 	})
 	if err != nil {

@@ -77,6 +77,7 @@ type link struct{ Text, Href string }
 type fileLink struct {
 	link
 	Replaced bool // although other files of its item are not
+	Remnant  bool // the set lacks it, since a destroyed item has it too
 }
 
 func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error) {
@@ -115,8 +116,11 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 		describeRestrictions(c, languages, &row)
 		replaced := c.ReplacedFiles()
 		for _, f := range it.Files {
-			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
-			row.Files = append(row.Files, fileLink{link{f.FullPath(), target.EscapedPath()}, !row.Replaced && slices.Contains(replaced, f)})
+			stored := storedbag.PayloadDir + intake.StoredPath(cmp.Or(f.Container, f.Path))
+			target := url.URL{Path: "bag/" + r.names.of(stored)}
+			row.Files = append(row.Files, fileLink{
+				link: link{f.FullPath(), target.EscapedPath()}, Replaced: !row.Replaced && slices.Contains(replaced, f), Remnant: r.remnants[stored],
+			})
 		}
 		if v.tradeSecret = v.tradeSecret || !visibility.Exportable(visibility.Item{}.With(id.Ordinal, it)); !it.Accompanying {
 			v.Items = append(v.Items, row)

@@ -84,6 +84,8 @@ type readable struct {
 	bag   *storedbag.RegisteredBag
 	names names
 	files []bagFile
+
+	remnants map[string]bool // see [itemlist.Lists.RemnantFiles]
 }
 
 type bagFile struct {
@@ -105,12 +107,11 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	if err != nil {
 		return nil, err
 	}
-	remnants, err := m.c.Lists.RemnantFiles(ctx, rec)
-	if err != nil {
+	if r.remnants, err = m.c.Lists.RemnantFiles(ctx, rec); err != nil {
 		return nil, err
 	}
 	err = restore.Walk(ctx, r.bag.Check.Repo, r.bag.Root, func(name string, node *repository.Node, err error) error {
-		if name = strings.TrimPrefix(name, "/"); err == nil && node.Type == repository.TypeFile && !remnants[name] {
+		if name = strings.TrimPrefix(name, "/"); err == nil && node.Type == repository.TypeFile && !r.remnants[name] {
 			r.files = append(r.files, bagFile{name, node, sums[name]})
 			r.names.of(name)
 			delete(sums, name)
@@ -120,7 +121,7 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	if err != nil {
 		return nil, filestore.Unreadable(err)
 	}
-	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] || remnants[name] }); len(sums) > 0 {
+	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] || r.remnants[name] }); len(sums) > 0 {
 		return nil, fmt.Errorf("%d files are missing: %w", len(sums), rpc.ErrLost)
 	}
 	return r, nil

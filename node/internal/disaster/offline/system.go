@@ -30,7 +30,7 @@ import (
 	"dengbei/replication/carrier"
 )
 
-// laterPapers returns what proves that a record has ended and that items of it were destroyed, and the notice of a conversion that differs.
+// laterPapers returns what proves that a record has ended and why files of it are absent, and the notice of a conversion that differs.
 func (s *Service) laterPapers(ctx context.Context, rec *registrypb.Record) (papers []intake.TagFile, _ error) {
 	if rec.GetEnded() != nil {
 		status, err := certificates.StatusFile(s.c.Ledger.State(), rec)
@@ -39,10 +39,14 @@ func (s *Service) laterPapers(ctx context.Context, rec *registrypb.Record) (pape
 		}
 		papers = append(papers, intake.TagFile{Name: "status.txt", Content: status})
 	}
-	if itemOrders(rec) > 0 {
+	remnants, err := s.c.Lists.RemnantFiles(ctx, rec)
+	if err != nil {
+		return papers, err
+	}
+	if itemOrders(rec) > 0 || len(remnants) > 0 {
 		reply, err := s.c.Retrieval.ItemOrder(ctx, rec)
 		if err != nil {
-			return nil, err
+			return papers, err
 		}
 		papers = append(papers, intake.TagFile{Name: "order.txt", Content: reply.GetOrder()})
 	}
