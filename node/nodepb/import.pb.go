@@ -2979,7 +2979,7 @@ func (x *ListImportProblemsReply) GetNextPageToken() string {
 type ImportProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// classified, question, after_deletion, no_files, no_row, repeated_code, shared_file, page_count, bad_value, bad_file, link, unreadable,
-	// inspection, already_registered, changed, gone, volume, skipped or unchecked
+	// inspection, already_registered, changed, gone, volume, skipped, unchecked or alike
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Item          string         `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"` // key, hex; empty if it is about no item
 	Catalogue     string         `protobuf:"bytes,3,opt,name=catalogue,proto3" json:"catalogue,omitempty"`
@@ -3214,7 +3214,7 @@ type AnswerImportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Items         []string               `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`   // keys
-	Answer        string                 `protobuf:"bytes,3,opt,name=answer,proto3" json:"answer,omitempty"` // cleared or confirmed
+	Answer        string                 `protobuf:"bytes,3,opt,name=answer,proto3" json:"answer,omitempty"` // cleared, confirmed, or same: they are the registered items that they resemble
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	KeptOut       []*KeptOut             `protobuf:"bytes,5,rep,name=kept_out,json=keptOut,proto3" json:"kept_out,omitempty"` // with cleared: as KeptOut returns it for these items
 	unknownFields protoimpl.UnknownFields
@@ -3385,10 +3385,11 @@ func (x *KeptOutReply) GetKeptOut() []*KeptOut {
 // KeptOut is a decision that keeps some items of an import out.
 type KeptOut struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Record        string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`     // number of the record that was purged; empty = an officer has confirmed them as classified
-	Date          string                 `protobuf:"bytes,2,opt,name=date,proto3" json:"date,omitempty"`         // of that decision, in UTC+8
-	Rows          []uint32               `protobuf:"varint,3,rep,packed,name=rows,proto3" json:"rows,omitempty"` // of the items in their catalogues, from 1
-	Damage        string                 `protobuf:"bytes,330,opt,name=damage,proto3" json:"damage,omitempty"`   // in place of record and date: they have damaged files. Digest of the findings and the files, hex
+	Record        string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`         // number of the record that was purged; empty = an officer has confirmed them as classified
+	Date          string                 `protobuf:"bytes,2,opt,name=date,proto3" json:"date,omitempty"`             // of that decision, in UTC+8
+	Rows          []uint32               `protobuf:"varint,3,rep,packed,name=rows,proto3" json:"rows,omitempty"`     // of the items in their catalogues, from 1
+	Damage        string                 `protobuf:"bytes,330,opt,name=damage,proto3" json:"damage,omitempty"`       // in place of record and date: they have damaged files. Digest of the findings and the files, hex
+	Destroyed     string                 `protobuf:"bytes,331,opt,name=destroyed,proto3" json:"destroyed,omitempty"` // in place of record: number of the record in which they were, or may have been, destroyed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3447,6 +3448,13 @@ func (x *KeptOut) GetRows() []uint32 {
 func (x *KeptOut) GetDamage() string {
 	if x != nil {
 		return x.Damage
+	}
+	return ""
+}
+
+func (x *KeptOut) GetDestroyed() string {
+	if x != nil {
+		return x.Destroyed
 	}
 	return ""
 }
@@ -3799,14 +3807,15 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\"C\n" +
 	"\fKeptOutReply\x123\n" +
-	"\bkept_out\x18\x01 \x03(\v2\x18.dengbei.node.v1.KeptOutR\akeptOut\"b\n" +
+	"\bkept_out\x18\x01 \x03(\v2\x18.dengbei.node.v1.KeptOutR\akeptOut\"\x81\x01\n" +
 	"\aKeptOut\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\tR\x04date\x12\x12\n" +
 	"\x04rows\x18\x03 \x03(\rR\x04rows\x12\x17\n" +
-	"\x06damage\x18\xca\x02 \x01(\tR\x06damage\"&\n" +
+	"\x06damage\x18\xca\x02 \x01(\tR\x06damage\x12\x1d\n" +
+	"\tdestroyed\x18\xcb\x02 \x01(\tR\tdestroyed\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\x82\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\x8d\n" +
 	"\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
@@ -3829,10 +3838,10 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"\x02\x06\a\x18\x03\"\x02id\x12]\n" +
 	"\x04Page\x12\".dengbei.node.v1.ImportPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12\xc3\x01\n" +
-	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"t\u0083\x1cp\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2a\n" +
-	"\x02\x06\a\x10\x00\"\bkept_out2Oif it lets in an item that was purged, confirmed as classified or found damaged\x12[\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12\xce\x01\n" +
+	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x7f\u0083\x1c{\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2l\n" +
+	"\x02\x06\a\x10\x00\"\bkept_out2Zif it lets in an item that was destroyed, purged, confirmed as classified or found damaged\x12[\n" +
 	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x12\u0083\x1c\x0e\n" +
 	"\x02\x06\a\x12\x02\x04\b\x18\x03\"\x02id\x12`\n" +
 	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +

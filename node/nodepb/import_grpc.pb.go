@@ -583,7 +583,7 @@ const (
 type ImportChecksClient interface {
 	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
 	Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error)
-	// KeptOut says which of some items were purged, confirmed as classified or found damaged. An answer that lets them in has to repeat it.
+	// KeptOut says which of some items were destroyed, purged, confirmed as classified or found damaged. An answer that lets them in has to repeat it.
 	KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error)
 	// Records says which records a cancellation would end. Its request has to repeat that.
 	Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error)
@@ -647,7 +647,7 @@ func (c *importChecksClient) Cancel(ctx context.Context, in *CancelImportRequest
 type ImportChecksServer interface {
 	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
 	Examples(context.Context, *ImportRequest) (*ImportExamples, error)
-	// KeptOut says which of some items were purged, confirmed as classified or found damaged. An answer that lets them in has to repeat it.
+	// KeptOut says which of some items were destroyed, purged, confirmed as classified or found damaged. An answer that lets them in has to repeat it.
 	KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error)
 	// Records says which records a cancellation would end. Its request has to repeat that.
 	Records(context.Context, *ImportRequest) (*ImportRecords, error)
