@@ -132,7 +132,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if v.Metadata = itemlist.ViewElements(e.Item.Metadata); !slices.Equal(e.Description.Metadata, e.Item.Metadata) {
 		v.PresentMetadata = itemlist.ViewElements(e.Description.Metadata)
 	}
-	if v.Damaged, err = s.isDamaged(e); err != nil {
+	if v.Damaged, err = s.isDamaged(ctx, e); err != nil {
 		return nil, err
 	}
 	v.Revisions = itemlist.ViewRevisions(e.Item, !rpc.CallerOf(ctx).Subject.Has(identity.Registrant))

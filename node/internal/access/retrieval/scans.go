@@ -61,14 +61,37 @@ func (s *Service) scannedItem(ctx context.Context, e *itemlist.Entry) []string {
 }
 
 // isDamaged reports whether officers have accepted a damaged file with the item, or with a scan, and that still counts.
-func (s *Service) isDamaged(c *itemlist.Current) (bool, error) {
-	for _, part := range c.Renditions.Present() {
-		damaged, err := recordinfo.DamagedItems(s.keys, part.Record)
-		if err != nil || slices.Contains(damaged, part.ID.Ordinal) {
-			return err == nil, err
+func (s *Service) isDamaged(ctx context.Context, c *itemlist.Current) (bool, error) {
+	for _, r := range c.Renditions {
+		if r.Replaced {
+			continue
+		}
+		damaged, err := recordinfo.DamagedItems(s.keys, r.Record)
+		if err != nil {
+			return false, err
+		}
+		if slices.Contains(damaged, r.ID.Ordinal) && !s.isDamageReplaced(ctx, r) {
+			return true, nil
 		}
 	}
 	return false, nil
+}
+
+// isDamageReplaced reports whether new scans have replaced all damaged files of a rendition. Only its inspection report names them, so
+// without that the damage still counts.
+func (s *Service) isDamageReplaced(ctx context.Context, r itemlist.Rendition) bool {
+	replaced := r.ReplacedFiles()
+	if len(replaced) == 0 {
+		return false
+	}
+	report, err := s.repos.InspectionReport(ctx, r.Record)
+	if err != nil {
+		return false
+	}
+
+	damaged, err := recordinfo.DamagedIn(report, true)
+	present := slices.DeleteFunc(slices.Clone(r.Item.Files), func(f item.File) bool { return r.PositionOf(f) == 0 })
+	return err == nil && damaged.Concern(replaced) && !damaged.Concern(present)
 }
 
 // changeNames has the API's word for each mode of a scan that neither replaces nor follows all files.

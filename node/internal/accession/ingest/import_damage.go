@@ -1,9 +1,7 @@
 package ingest
 
 import (
-	"bytes"
 	"context"
-	"path"
 	"slices"
 
 	"dengbei/chunkstore/digest"
@@ -46,35 +44,6 @@ func (f ItemFault) dropUselessQuestions() {
 			f.Findings[i].Question = ""
 		}
 	}
-}
-
-// damagedFiles has the paths of those that were accepted as they are, and of all that they lie in.
-type damagedFiles map[string]bool
-
-// damagedIn reads them from the report on an imported record, or on new scans. Two officers have had their say on each file of those.
-func damagedIn(text []byte, ofScans bool) (damagedFiles, error) {
-	if ofScans && !bytes.Contains(text, []byte("structure_damaged")) { // spares parsing the report
-		return nil, nil
-	}
-	report, err := fournature.ParseReport(text)
-	if err != nil {
-		return nil, err
-	}
-
-	files := damagedFiles{}
-	for n := range report.Items {
-		for _, f := range report.Items[n].Findings {
-			accepted := f.AcceptedDamage() || ofScans && f.Damaged()
-			for name := f.Path; accepted && !files[name]; name = path.Dir(name) { // it may be a member of a container
-				files[name] = true
-			}
-		}
-	}
-	return files, nil
-}
-
-func (files damagedFiles) concern(it *item.Item) bool {
-	return slices.ContainsFunc(it.Files, func(f item.File) bool { return files[f.Path] })
 }
 
 // notDamagedTakeOver refuses the scans of a take-over if a file is damaged. No officer has chosen that file, and it would replace a sound one.

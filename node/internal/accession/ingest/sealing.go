@@ -76,9 +76,9 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	if digest.Of(report) != a.State.Report {
 		return nil, errReport
 	}
-	var damaged damagedFiles
+	var damaged recordinfo.DamagedFiles
 	if isScan := recordinfo.IsScan(a.Sub.Batch); isScan || recordinfo.IsImport(a.Sub.Batch) {
-		if damaged, err = damagedIn(report, isScan); err != nil {
+		if damaged, err = recordinfo.DamagedIn(report, isScan); err != nil { // two officers have had their say on each scan
 			return nil, err
 		}
 	}
@@ -156,7 +156,7 @@ func (d *Pipeline) writeBag(a *Accepted, ordinal int, receivedAt time.Time, repo
 }
 
 func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient,
-	damaged damagedFiles, caveats []certificate.Caveat, continued *continuity.Continuation) (*registrypb.NewRecord, intake.BagDigests, error) {
+	damaged recordinfo.DamagedFiles, caveats []certificate.Caveat, continued *continuity.Continuation) (*registrypb.NewRecord, intake.BagDigests, error) {
 	rec := &a.Sub.Records[ordinal]
 	openSeed, hiddenSeed := make([]byte, tlog.SeedSize), make([]byte, tlog.SeedSize)
 	rand.Read(openSeed)
@@ -212,7 +212,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		if contents.Add(it); imported {
 			tags = exclusion.AppendTag(tags, it)
 		}
-		if surveyed++; damaged.concern(it) {
+		if surveyed++; damaged.Concern(it.Files) {
 			recordinfo.SealDamaged(hidden, surveyed)
 		}
 	})
