@@ -226,17 +226,7 @@ func TestAReplacedPageLeavesEveryView(t *testing.T) {
 	c.Corrected(t, c.id(1), "题名=未经审核的题名")
 	c.wantServed("1.txt=一 10.txt=十 正.txt=转正")
 
-	c.Certify(t)
-	export := &receivedExport{receivedFile{ctx: c.staff}}
-	must(t, transfer.Server{Service: c.Transfers}.Export(&nodepb.ExportTransferRequest{Id: c.transfer, Layout: "bag"}, export))
-	z, err := zip.NewReader(strings.NewReader(export.String()), int64(len(export.String())))
-	must(t, err)
-	names := map[string]string{} // by content
-	for _, f := range z.File {
-		content, err := fs.ReadFile(z, f.Name)
-		must(t, err)
-		names[string(content)] = path.Join(path.Base(path.Dir(f.Name)), path.Base(f.Name))
-	}
+	names := c.exportedNames()
 	for content, want := range map[string]string{"一": "A/p0001_1.txt", "转正": "A/p0002_正.txt", "十": "A/p0003_10.txt", "倒置": "已替换-" + c.id(1) + "/原-2.txt"} {
 		wantEqual(t, "the exported file of "+content, names[content], want)
 	}
@@ -251,6 +241,48 @@ func TestADamagedScanMarksItsItem(t *testing.T) {
 
 	c.acceptScan(c.changePage(1, "replace", 2, "正.txt", "转正"))
 	wantEqual(t, "it is damaged after a sound scan", c.show(c.id(1)).GetDamaged(), false)
+}
+
+func TestAnItemIsSoundOnceItsDamagedPageIsReplaced(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newPagedItems(t)
+	const cut = `<?xml version="1.0"?><a><b>`
+	c.acceptScan(c.sendScan(c.staff, &nodepb.NewScan{Item: c.id(1), Replaces: true}, "1.txt", "首页", "2.xml", cut, "3.xml", cut+"三", "4.txt", "末页"))
+
+	var damaged []bool
+	for position := range uint32(3) {
+		c.acceptScan(c.changePage(1, "replace", position+1, "正.txt", fmt.Sprint("重扫", position)))
+		damaged = append(damaged, c.show(c.id(1)).GetDamaged())
+	}
+	wantEqual(t, "it is damaged after each of three pages is replaced", fmt.Sprint(damaged), "[true true false]")
+}
+
+func TestAnExportNumbersAnAddedScanAfterThePages(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newPagedItems(t)
+	c.acceptScan(c.sendScan(c.staff, &nodepb.NewScan{Item: c.id(1)}, "0.txt", "补页"))
+
+	names := c.exportedNames()
+	wantEqual(t, "the files", fmt.Sprint([]string{names["一"], names["倒置"], names["十"], names["补页"]}), "[A/p0001_1.txt A/p0002_2.txt A/p0003_10.txt A/p0004_0.txt]")
+}
+
+// exportedNames returns by content the folder and the name of each file in the transfer's export.
+func (c *scanning) exportedNames() map[string]string {
+	c.Certify(c.t)
+	export := &receivedExport{receivedFile{ctx: c.staff}}
+	must(c.t, transfer.Server{Service: c.Transfers}.Export(&nodepb.ExportTransferRequest{Id: c.transfer, Layout: "bag"}, export))
+	z, err := zip.NewReader(strings.NewReader(export.String()), int64(len(export.String())))
+	must(c.t, err)
+
+	names := map[string]string{}
+	for _, f := range z.File {
+		content, err := fs.ReadFile(z, f.Name)
+		must(c.t, err)
+		names[string(content)] = path.Join(path.Base(path.Dir(f.Name)), path.Base(f.Name))
+	}
+	return names
 }
 
 func TestPagesKeepTheirOrderAtAnotherCentre(t *testing.T) {

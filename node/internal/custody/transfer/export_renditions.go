@@ -51,7 +51,14 @@ func (e *export) writeItem(ctx context.Context, c *itemlist.Current, opening str
 			return err
 		}
 	}
-	return e.tree.item(c.ID, c.Description, c.Renditions.IsRearranged(), opening, open)
+
+	// Whoever reads the export orders files by their names, which say nothing about the order of several renditions.
+	withFiles := slices.DeleteFunc(c.Renditions.Present(), func(part *itemlist.Entry) bool { return len(part.Item.Files) == 0 })
+	numbered := len(withFiles) > 1 || c.Renditions.IsRearranged()
+	if numbered {
+		c.Description.Files = c.Renditions.Files()
+	}
+	return e.tree.item(c.ID, c.Description, numbered, opening, open)
 }
 
 // findConversions notes the centre's sound conversions of a record's items, unless the transfer has them as records of their own.
