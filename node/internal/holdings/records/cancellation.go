@@ -42,6 +42,9 @@ const hiddenWithImport = "with_import"
 // preparation returns the caller's half of a cancellation.
 func (s *Service) preparation(ctx context.Context, rec *registrypb.Record, reason string, withImport bool) (_ *registrypb.Command, err error) {
 	reason = strings.TrimSpace(reason)
+	if rec.GetScanOf() != nil && rec.GetEnded() != nil && registry.MayHaveItemsInForce(rec) { // the log takes one notice for a record
+		return nil, message.New("scan.came_back", "record", rec.GetNumber()).Wrap(rpc.ErrState)
+	}
 	if _, err := life.Next(registry.StateOf(rec), life.Prepare, life.Holds{life.Reasoned: reason != ""}); err != nil {
 		return nil, fmt.Errorf("%w: %w: %w", message.New("about.record", "record", rec.GetNumber()), rpc.ErrState, err)
 	}
