@@ -69,7 +69,7 @@ func (d *itemDesk) currentItems() (all []currentItem) {
 			continue
 		}
 		must(d.t, d.Lists.EachCurrent(d.staff, rec, func(c *itemlist.Current) error {
-			if !c.InForce() || c.Destroyed() {
+			if !c.InForce() || c.Destroyed() || c.IsRendition() {
 				return nil
 			}
 			x := currentItem{Item: d.show(c.ID.String())}

@@ -39,6 +39,7 @@ type candidate struct {
 	item      *item.Item
 	files     []source
 	converted bool
+	mayChange bool // its record has scans, so an earlier conversion may be of other files
 }
 
 // convertible returns the files that the policy has a converter for.
@@ -112,19 +113,25 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 		return nil, err
 	}
 	var all []*candidate
+	mayChange := s.c.Lists.MayHaveReplacedFiles(rec)
 	sharers := map[string][]*item.Item{} // by the path of a file
 	err = s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) (err error) {
 		it := now.Item
-		c := &candidate{id: now.ID, item: itemlist.Described(now.Description)}
+		c := &candidate{id: now.ID, item: itemlist.Described(now.Description), mayChange: mayChange}
+		replaced := now.ReplacedFiles()
 		hasPart := slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement })
 		hasReplaced := slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == itemlist.ReplacedPagesElement })
 		for _, f := range it.Files {
-			if format, ok := formats[f.FullPath()]; ok {
-				c.files, sharers[f.FullPath()] = append(c.files, source{f, format, hasPart}), append(sharers[f.FullPath()], c.item)
+			format, atRisk := formats[f.FullPath()]
+			if atRisk {
+				sharers[f.FullPath()] = append(sharers[f.FullPath()], c.item)
+			}
+			if atRisk && !slices.Contains(replaced, f) {
+				c.files = append(c.files, source{f, format, hasPart})
 			}
 		}
 
-		if replaced, _ := now.HasReplaced(); len(c.files) > 0 && now.InForce() && !replaced && !hasReplaced {
+		if len(c.files) > 0 && now.InForce() && !now.IsRemoval() && !hasReplaced {
 			c.item.Title, err = now.ProvedTitle()
 			all = append(all, c)
 		}
@@ -145,7 +152,7 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 			}
 		}
 		if len(conversions) > 0 {
-			if c.converted, err = s.converted(ctx, c.id); err != nil {
+			if c.converted, err = s.converted(ctx, c); err != nil {
 				return nil, err
 			}
 		}
@@ -153,13 +160,34 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 	return all, nil
 }
 
-// converted reports whether an item has a conversion in force that is not known to differ from it.
-func (s *Service) converted(ctx context.Context, id item.ID) (bool, error) {
-	rows, err := s.c.Records.ItemConversions(ctx, id)
+// converted reports whether the present files of an item have a conversion in force that is not known to differ from them.
+func (s *Service) converted(ctx context.Context, c *candidate) (bool, error) {
+	rows, err := s.c.Records.ItemConversions(ctx, c.id)
 	for _, row := range rows {
-		if differs, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), row.Seq); !differs {
-			return err == nil, err
+		differs, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), row.Seq)
+		if err != nil {
+			return false, err
+		}
+		if !differs && (!c.mayChange || !s.isOfOtherFiles(ctx, row.Seq, c)) {
+			return true, nil
 		}
 	}
 	return false, err
+}
+
+// isOfOtherFiles reports whether a conversion is known to be of other files than an item has now.
+func (s *Service) isOfOtherFiles(ctx context.Context, conversion uint64, c *candidate) bool {
+	rec, err := s.c.Ledger.State().RecordBySeq(conversion)
+	if err != nil {
+		return false
+	}
+	found, err := s.c.Lists.FindCurrent(ctx, rec, 1)
+	if err != nil { // as before it is listed
+		return false
+	}
+
+	sums := s.c.Lists.ConvertedFrom(ctx, rec)
+	isLacking := func(f source) bool { return !slices.Contains(sums, f.SHA256) }
+	replaced, _ := found[0].Replaced()
+	return len(sums) > 0 && (replaced || slices.ContainsFunc(c.convertible(), isLacking))
 }

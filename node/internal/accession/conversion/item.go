@@ -76,9 +76,6 @@ func blame(err error) error {
 	return err
 }
 
-// noteElement is the metadata element that says how one file was converted.
-const noteElement = "转换记录"
-
 // maxFiles keeps the notes on an item's files within the metadata of a record.
 const maxFiles = intake.MaxElements - 50
 
@@ -117,7 +114,7 @@ func (s *Service) convert(ctx context.Context, rec *registrypb.Record, c *candid
 		if from.Container != "" { // the note is in the result's proof, which must not name the container or its folders
 			original = path.Base(from.Path)
 		}
-		record.Metadata = append(record.Metadata, intake.Element{Name: noteElement, Value: fmt.Sprintf("%s → %s：%s", original, name, note)})
+		record.Metadata = append(record.Metadata, intake.Element{Name: itemlist.ConversionElement, Value: fmt.Sprintf("%s → %s：%s", original, name, note)})
 	}
 	sub := &intake.Submission{
 		Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Class: rec.GetClass(), Batch: recordinfo.ConversionBatch(c.id), Records: []intake.Record{record},

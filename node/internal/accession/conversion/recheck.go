@@ -12,6 +12,7 @@ import (
 
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
@@ -202,7 +203,7 @@ func (s *Service) compareRecord(ctx context.Context, rec *registrypb.Record, ori
 	if err != nil {
 		return exempt, err
 	}
-	notes := slices.DeleteFunc(contents.Record.Metadata, func(e intake.Element) bool { return e.Name != noteElement || isCurrent(e.Value) })
+	notes := slices.DeleteFunc(contents.Record.Metadata, func(e intake.Element) bool { return e.Name != itemlist.ConversionElement || isCurrent(e.Value) })
 	if len(notes) == 0 {
 		return exempt, nil
 	}

@@ -252,7 +252,7 @@ func (s *Service) submit(ctx context.Context, seq uint64, c *candidate) (id dige
 	if err := errors.Join(s.c.Ingest.MaySubmitOwn(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
 		return id, err
 	}
-	if done, err := s.converted(ctx, c.id); done || err != nil {
+	if done, err := s.converted(ctx, c); done || err != nil {
 		return id, err
 	}
 	rec, err := s.c.Ledger.State().RecordBySeq(seq)

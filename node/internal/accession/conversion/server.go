@@ -86,10 +86,40 @@ func (s *Service) plan(ctx context.Context, req *nodepb.StartConversionRequest) 
 	if r.Items, err = s.checkItems(ctx, req.GetItems()); err != nil {
 		return r, err
 	}
+	if err := s.addScans(&r); err != nil {
+		return r, err
+	}
 	if missing, usable := s.missingPackages(); !usable {
 		return r, message.New("conversion.no_converter", "command", "apt install "+strings.Join(missing, " ")).Wrap(rpc.ErrState)
 	}
 	return r, nil
+}
+
+// addScans adds the new scans of the records and items that a run names. They are pages of those items, in other records.
+func (s *Service) addScans(r *run) error {
+	numbers, named := slices.Clone(r.Records), map[string]bool{}
+	for _, text := range r.Items {
+		id, _ := item.ParseID(text) // it was checked
+		numbers, named[text] = append(numbers, id.Record), true
+	}
+
+	lineage := s.c.Ledger.State().Lineage()
+	for _, number := range slices.Compact(slices.Sorted(slices.Values(numbers))) {
+		rec, err := s.c.Ledger.State().RecordByNumber(number)
+		if err != nil {
+			return err
+		}
+		isWhole := slices.Contains(r.Records, number)
+		for _, scans := range lineage.Scans(rec) {
+			for i, ordinal := range scans.Items {
+				isNamed := isWhole || named[item.ID{Record: number, Ordinal: ordinal}.String()]
+				if ordinal != 0 && isNamed && scans.Counts(i+1) && registry.ItemInForce(rec, ordinal) {
+					r.Items = append(r.Items, item.ID{Record: scans.Record.GetNumber(), Ordinal: i + 1}.String())
+				}
+			}
+		}
+	}
+	return lineage.Err()
 }
 
 func (s *Service) checkFormats(ctx context.Context, ids []string) error {

@@ -37,7 +37,7 @@ func (s *Service) findDue(ctx context.Context) error {
 	if err := datadir.LoadProgress(s.c.Node, s.c.Log, datadir.Openings, "", &quiet); err != nil {
 		return err
 	}
-	all, err := s.reviewable()
+	all, err := s.reviewable(ctx)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ type Counts struct{ Due, Early, Opened, Closed, Unread int }
 
 // Count reads every item list of the archive's custody.
 func (s *Service) Count(ctx context.Context) (n Counts, _ error) {
-	all, err := s.holdings()
+	all, err := s.holdings(ctx)
 	of := map[string]*int{stateDue: &n.Due, stateEarly: &n.Early, stateOpened: &n.Opened, stateClosed: &n.Closed}
 	count := func(e entry) {
 		if !e.isHidden() && !e.rendition {

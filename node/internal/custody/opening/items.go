@@ -66,7 +66,7 @@ func (s *Service) assignedWith(h held) (earlier []held, _ error) {
 
 // holdings returns the records of all completed transfers and the imported ones, oldest first. Each of the latter counts as a transfer
 // without an opinion.
-func (s *Service) holdings() (all []held, err error) {
+func (s *Service) holdings(ctx context.Context) (all []held, err error) {
 	state := s.c.Ledger.State()
 	for _, centre := range state.Kept(s.c.Node.Centre) {
 		err = errors.Join(err, state.Transfers(centre, nil, false, func(x *registrypb.Transfer) bool {
@@ -92,7 +92,10 @@ func (s *Service) holdings() (all []held, err error) {
 			all, err = append(all, later...), errors.Join(err, failed)
 		}
 	}
-	slices.SortFunc(all, func(a, b held) int { return cmp.Compare(a.GetSeq(), b.GetSeq()) })
+	conversions, failed := s.survivingConversions(ctx, all)
+	all, err = append(all, conversions...), errors.Join(err, failed)
+
+	slices.SortStableFunc(all, func(a, b held) int { return cmp.Compare(a.GetSeq(), b.GetSeq()) })
 	return slices.CompactFunc(all, func(a, b held) bool { return a.GetSeq() == b.GetSeq() }), err
 }
 
@@ -238,7 +241,7 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 	if err != nil && req.GetAfter() != "" || len(req.GetIds()) > batchSize || !slices.Contains([]string{"", stateDue, stateEarly, stateOpened, stateClosed}, req.GetState()) {
 		return nil, fmt.Errorf("want a state of due, early, opened or closed, and at most %d IDs of items: %w", batchSize, rpc.ErrInvalid)
 	}
-	all, err := s.reviewable()
+	all, err := s.reviewable(ctx)
 	all = all[max(0, slices.IndexFunc(all, func(h held) bool { return h.GetNumber() == after.Record })):]
 	ids := recordinfo.PresentIDs(s.c.Ledger.State(), req.GetIds()...)
 	named := func(matches func(string) bool) bool { return len(ids) == 0 || slices.ContainsFunc(ids, matches) }

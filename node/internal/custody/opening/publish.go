@@ -133,7 +133,7 @@ func (s Server) Publish(req *nodepb.PublishCatalogueRequest, stream nodepb.Openi
 
 // writeCatalogue writes the pages and the workbook from one reading, so that they agree.
 func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
-	all, err := s.holdings()
+	all, err := s.holdings(ctx)
 	if err != nil {
 		return err
 	}

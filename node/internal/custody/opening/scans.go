@@ -2,6 +2,7 @@ package opening
 
 import (
 	"context"
+	"errors"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry"
@@ -12,8 +13,8 @@ import (
 // and it has no line in the catalogue or in the counts. Nor has a conversion whose item the archive holds.
 
 // reviewable returns [Service.holdings] with the records of their new scans, each after its items' record and with that one's opinion.
-func (s *Service) reviewable() (all []held, _ error) {
-	holdings, err := s.holdings()
+func (s *Service) reviewable(ctx context.Context) (all []held, _ error) {
+	holdings, err := s.holdings(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -33,6 +34,39 @@ func (s *Service) reviewable() (all []held, _ error) {
 		for _, scans := range lineage.Scans(rec) {
 			if !seen[scans.Record.GetSeq()] {
 				seen[scans.Record.GetSeq()], all = true, append(all, heldAlone(scans.Record, h.GetOpening()))
+			}
+		}
+		if err := lineage.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// survivingConversions returns the centre's conversions of those items of some records that were destroyed. Each is an item of its own.
+func (s *Service) survivingConversions(ctx context.Context, records []held) (all []held, _ error) {
+	state := s.c.Ledger.State()
+	for _, h := range records {
+		rec, err := state.RecordBySeq(h.GetSeq())
+		if err != nil {
+			return nil, err
+		}
+		if rec.GetDestroyedAtMillis() == 0 && len(rec.GetItemVerdicts()) == 0 {
+			continue
+		}
+
+		conversions, err := s.c.Records.ConversionRecords(ctx, rec)
+		if err != nil && !errors.Is(err, registry.ErrRebuilding) { // no review waits for the catalogue
+			return nil, err
+		}
+		lineage := state.Lineage()
+		for _, conversion := range conversions {
+			o, err := s.c.Lists.Original(conversion)
+			if err != nil {
+				return nil, err
+			}
+			if o.Converted != 0 && lineage.DestroyedAt(registry.Version{Record: o.Record, Ordinal: o.Ordinal(1)}) != 0 {
+				all = append(all, heldAlone(conversion, h.GetOpening()))
 			}
 		}
 		if err := lineage.Err(); err != nil {
@@ -83,7 +117,7 @@ func holds(rec *registrypb.Record, ordinal int) bool {
 
 // isRendition reports a new scan, or a conversion of an item in the archive's custody.
 func isRendition(c *itemlist.Current) bool {
-	return c.IsRendition() && (c.Of.Scan || holds(c.Of.Record, c.Of.Ordinal))
+	return c.IsRendition() && (c.Of.Scan || holds(c.Of.Newest().Record, c.Of.Newest().Ordinal))
 }
 
 // isOutdated reports a rendition that no reader gets any more.

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
@@ -33,6 +34,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
 	Info         *recordinfo.Reader
+	Records      *records.Service
 	Transfers    *transfer.Service
 	Index        *itemindex.Index
 	Search       *search.Service

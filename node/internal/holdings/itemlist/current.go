@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
 	"dengbei/node/internal/holdings/pagemerge"
 	"dengbei/registry"
@@ -74,7 +75,8 @@ func (c *Current) Replacement() (scan item.ID) {
 		}
 	}
 	if scan.Ordinal == 0 && c.Of != nil { // a later version of the item has come with other files
-		return c.Of.ID()
+		newest := c.Of.Newest()
+		return item.ID{Record: newest.Record.GetNumber(), Ordinal: newest.Ordinal}
 	}
 	return scan
 }
@@ -164,6 +166,7 @@ func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals 
 	}
 
 	termIsCode := l.termChecker(ctx, rec)
+	convertedFrom := sync.OnceValue(func() []string { return l.ConvertedFrom(ctx, rec) })
 	return func(e *Entry) (*Current, error) {
 		isCode, err := termIsCode(e)
 		if err != nil {
@@ -171,8 +174,20 @@ func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals 
 		}
 
 		c := newCurrent(e, own[e.ID.Ordinal], isCode)
-		if e.Of != nil {
-			c.siblings = siblings[e.Of.Record.GetSeq()][e.Of.Ordinal]
+		if e.Of == nil {
+			return c, nil
+		}
+
+		newest := e.Of.Newest()
+		seq := newest.Record.GetSeq()
+		if _, read := siblings[seq]; !read {
+			if siblings[seq], err = l.scans(ctx, newest.Record); err != nil {
+				return nil, err
+			}
+		}
+		c.siblings = siblings[seq][newest.Ordinal]
+		if o.Converted != 0 && len(c.siblings.read) > 0 {
+			c.siblings.converted = convertedFrom()
 		}
 		return c, nil
 	}, errors.Join(errOriginal, err)

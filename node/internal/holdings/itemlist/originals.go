@@ -27,6 +27,21 @@ type Link struct {
 	files         uint64      // see [recordinfo.Original]
 	termCorrected bool        // of the item
 	itemFiles     []item.File // that the item was registered with
+	later         laterVersion
+}
+
+// laterVersion is the newest one of the item that a conversion was made from. It is zero if no other has replaced that item.
+type laterVersion struct {
+	registry.Version
+	hasOtherFiles bool
+}
+
+// Newest returns the version of the item that counts now. A conversion stays with the one that it was made from.
+func (l *Link) Newest() registry.Version {
+	if l.later.Record != nil {
+		return l.later.Version
+	}
+	return registry.Version{Record: l.Record, Ordinal: l.Ordinal}
 }
 
 // ID returns that of the item.
@@ -34,7 +49,7 @@ func (l *Link) ID() item.ID { return item.ID{Record: l.Record.GetNumber(), Ordin
 
 // IsRendition reports whether an entry stands for no item of its own. A conversion does when it matches no item in force.
 func (e *Entry) IsRendition() bool {
-	return e.Of != nil && (e.Of.Scan || e.Of.Ordinal != 0 && registry.ItemInForce(e.Of.Record, e.Of.Ordinal))
+	return e.Of != nil && (e.Of.Scan || e.Of.Ordinal != 0 && e.Of.Newest().InForce())
 }
 
 // ScanOf returns a scan as that of one version of its item. By itself it belongs to the newest.
@@ -60,6 +75,7 @@ type originals struct {
 
 	termCorrected map[int]bool // by ordinal
 	files         map[int][]item.File
+	later         map[int]laterVersion
 }
 
 // readOriginals returns one for each record that has such items.
@@ -80,9 +96,10 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (all 
 
 func (l *Lists) readOriginal(ctx context.Context, original recordinfo.Original) (*originals, error) {
 	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}}
-	o.termCorrected, o.files = map[int]bool{}, map[int][]item.File{}
+	o.termCorrected, o.files, o.later = map[int]bool{}, map[int][]item.File{}, map[int]laterVersion{}
 	isScanned := o.Scans || o.Files != o.Record.GetSeq() || len(o.Record.GetScans()) > 0 // its files tell what is replaced
-	if !isScanned && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
+	isContinued := len(o.Record.GetContinuedBy()) > 0
+	if !isScanned && !isContinued && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
 		return o, nil // the centre's conversion was registered with its item's fields
 	}
 
@@ -124,7 +141,11 @@ func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ er
 }
 
 func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
+	lineage := l.ledger.State().Lineage()
 	add := func(e *Entry) error {
+		if !o.Scans {
+			o.later[e.ID.Ordinal] = laterVersionOf(lineage, e.Version())
+		}
 		o.items[e.ID.Ordinal], o.termCorrected[e.ID.Ordinal] = Described(e.Item), HasCorrectedTerm(e.Item)
 		o.files[e.ID.Ordinal] = e.Item.Files
 		fromEarlier := slices.ContainsFunc(e.Item.Revisions(), func(r item.Revision) bool { return r.Inherited })
@@ -134,7 +155,7 @@ func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 		if o.ByUnit {
 			o.addCodes(e)
 		}
-		return nil
+		return lineage.Err()
 	}
 
 	if o.ByUnit {
@@ -155,6 +176,13 @@ func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 		return nil
 	}
 	return o.addSharersLabels(ctx, l)
+}
+
+func laterVersionOf(lineage *registry.Lineage, v registry.Version) (newest laterVersion) {
+	for _, later := range lineage.Later(v) {
+		newest = laterVersion{later, newest.hasOtherFiles || !later.Link.GetSameFiles()}
+	}
+	return newest
 }
 
 // addCodes notes every code that an item has had, so that correcting it does not part the item from its conversion.
@@ -199,7 +227,7 @@ func (o *originals) link(e *Entry) {
 	if o.ByUnit {
 		e.Of.Ordinal = o.byCode[e.Item.Code]
 	}
-	e.Of.itemFiles = o.files[e.Of.Ordinal]
+	e.Of.itemFiles, e.Of.later = o.files[e.Of.Ordinal], o.later[e.Of.Ordinal]
 
 	switch original, it := o.items[e.Of.Ordinal], e.Item; {
 	case original == nil && o.ByUnit: // it may have the content of any item

@@ -60,6 +60,13 @@ func follow[T comparable](field *T, old, now T) {
 	}
 }
 
+// Imported returns the item, without files, that an import makes of a row with some metadata.
+func Imported(metadata []intake.Element) *item.Item {
+	it := newItem((&delivery.Item{Metadata: metadata}).Fields(), delivery.Fields{}, metadata)
+	it.Fonds = Origin{Imported: true}.fondsOf(it)
+	return it
+}
+
 // fieldsOf returns what metadata say by themselves.
 func fieldsOf(rec *registrypb.Record, metadata []item.Element) *item.Item {
 	var described delivery.Item

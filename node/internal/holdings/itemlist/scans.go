@@ -19,6 +19,8 @@ import (
 type itemScans struct {
 	read   Renditions
 	unread error
+
+	converted []string // for a conversion of the item: see [Lists.ConvertedFrom]
 }
 
 // scans returns by ordinal the scans in force of some items of a record, or of all. It reads nothing for items that have none.
@@ -82,6 +84,9 @@ func (l *Lists) registeredKeys(ctx context.Context, scans *registrypb.Record, pl
 
 // replacedIn returns the files of a scan or a conversion that its item no longer consists of, and whether these are all.
 func (s itemScans) replacedIn(e *Entry) (files []item.File, all bool) {
+	if e.Of != nil && e.Of.later.hasOtherFiles {
+		return e.Item.Files, true
+	}
 	if len(s.read) == 0 {
 		return nil, false
 	}
@@ -92,7 +97,7 @@ func (s itemScans) replacedIn(e *Entry) (files []item.File, all bool) {
 	case at >= 0 && e.Of.Scan:
 		return renditions[at].ReplacedFiles(), renditions[at].Replaced
 	case at >= 0: // nobody knows which files of a conversion have a replaced page
-		all = renditions[at].HasReplaced()
+		all = renditions[at].outdates(s.converted)
 	default:
 		replaces := func(r Rendition) bool { return r.Replaces() && r.Record.GetSeq() > e.Of.files }
 		all = slices.ContainsFunc(s.read, hasFiles) || slices.ContainsFunc(s.read, replaces)
@@ -109,7 +114,7 @@ func (l *Lists) MayHaveReplacedFiles(rec *registrypb.Record) bool {
 	original, err := l.Original(rec)
 	lineage := l.ledger.State().Lineage()
 	scanned := original.Scans || len(lineage.Scans(rec))+len(lineage.Scans(original.Record)) > 0
-	return scanned || err != nil || lineage.Err() != nil
+	return scanned || len(original.Record.GetContinuedBy()) > 0 || err != nil || lineage.Err() != nil
 }
 
 // ReplacedFiles reports by their full paths which of a record's files new scans have replaced for all the items that have them.

@@ -145,7 +145,7 @@ func (s *Service) addConversionsOf(ctx context.Context, r itemlist.Rendition, v 
 			}
 			v.Conversions = append(v.Conversions, &nodepb.ItemConversion{
 				Record: row.Number, Files: row.Files, SizeBytes: row.Bytes, RegisteredAtMillis: row.RegisteredAt, ConversionDiffers: differs,
-				Replaced: r.HasReplaced(),
+				Replaced: s.c.Lists.Outdates(ctx, r, converted),
 			})
 		}
 	}

@@ -4,6 +4,7 @@ package records
 import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/filelist"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/suspect"
 	"dengbei/node/internal/host/call"
@@ -29,6 +30,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Catalogue    *catalogue.Catalogue
 	Files        *filelist.Lists
+	Lists        *itemlist.Lists
 	Offsite      *offsite.Service
 	Info         *recordinfo.Reader
 
