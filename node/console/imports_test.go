@@ -70,6 +70,7 @@ func TestImportPagesOfferWhatFitsStateAndRole(t *testing.T) {
 		{supervisor, "running", "imports/a1", `25%|!<form method="post" action="/imports|!id="workbook"|!id="report"`},
 		{custodian, "done", "imports/a1/problems", `after=more|name="item" value="k1"`},
 		{custodian, "done", "imports/a1/problems?kind=classified", `name="item" value="k1"|另一名经办人复核`},
+		{custodian, "done", "imports/a1/problems?kind=alike", `name="item" value="k1"|可能是已登记的件|value="same"|作为新件导入`},
 		{custodian, "done", "imports/a1/question?item=k1", `page=1|page=3|2 / 3`},
 		{custodian, "planned", "imports/a1", `有 1 个取值|有 7 件|人工对应|id="map-values"|id="examples"|按页编号的文件：图像`},
 		{custodian, "planned", "imports/a1/examples", `<县志>|1.tif|9.tif`},

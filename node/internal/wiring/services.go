@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
+	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/accession/remainder"
 	"dengbei/node/internal/accession/rescan"
@@ -175,6 +176,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 		ImportedBefore: func(ctx context.Context, items []*item.Item) ([]uint64, error) {
 			return s.Imports.EarlierRecords(ctx, items)
 		},
+		SaidSame:            func() map[string][]importplan.Key { return s.Imports.SaidSame() },
 		CancelledWithImport: func(rec *registrypb.Record) bool { return s.Records.IsCancelledWithImport(rec) },
 	})
 	s.Amendments = amendment.New(amendment.Config{
@@ -270,7 +272,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Certificates = &certificates.Server{Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Info: s.Info, Corroboration: s.Corroboration}
 	s.Records = records.New(records.Config{
 		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,
-		Offsite: s.Offsite, Info: s.Info, Losses: p.Losses, Provisional: s.Corroboration.Provisional,
+		Lists: s.Lists, Offsite: s.Offsite, Info: s.Info, Losses: p.Losses, Provisional: s.Corroboration.Provisional,
 	})
 	s.Units = units.New(units.Config{
 		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Catalogue: s.Catalogue, Asks: s.asks,
@@ -415,7 +417,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Openings = opening.New(opening.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
-		Info: s.Info, Transfers: s.Transfers, Index: s.ItemIndex, Search: s.Search, Retrieval: s.Retrieval,
+		Info: s.Info, Records: s.Records, Transfers: s.Transfers, Index: s.ItemIndex, Search: s.Search, Retrieval: s.Retrieval,
 	})
 	s.Offline = offline.New(offline.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,7 +51,7 @@ func (v problemsView) text(w io.Writer) {
 		if p.Row > 0 {
 			words[0] = fmt.Sprintf("%s row %d", strings.TrimSpace(filepath.Base(p.Catalogue)+" "+p.Sheet), p.Row)
 		}
-		if p.Item != "" && (p.Damaged || p.Kind == "question" || p.Kind == "after_deletion" || p.Kind == "classified") { // these take an answer
+		if p.Item != "" && (p.Damaged || p.Kind == "question" || p.Kind == "after_deletion" || p.Kind == "alike" || p.Kind == "classified") { // these take an answer
 			words = append(words, "item "+p.Item)
 		}
 		fmt.Fprintf(w, "  %s\n", term.Safe(strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), " | ")))
@@ -117,22 +118,26 @@ func problemsCommand(a *cli.App) *cobra.Command {
 
 func answerCommand(a *cli.App) *cobra.Command {
 	var req nodepb.AnswerImportRequest
-	var cleared, confirmed bool
+	var cleared, confirmed, same bool
 	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
 		Use: "answer ID ITEM...", Short: "answer the secrecy question of items that are set aside, or take damaged ones in", Args: cobra.MinimumNArgs(2),
 		Long: `Answer for items as "dengbei import problems" names them. Look at the page in question first: the console shows it from the source.
-Letting in an item that was purged or confirmed as classified needs a second officer. So does taking a damaged item in as it is,
-with --cleared; its secrecy question follows, since what is damaged cannot be searched for marks.`,
+Letting in an item that was destroyed, purged or confirmed as classified needs a second officer. So does taking a damaged item in as it is,
+with --cleared; its secrecy question follows, since what is damaged cannot be searched for marks.
+A row that resembles a registered item is that item with --same, and another one with --cleared.`,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
-		if cleared == confirmed {
+		answers := map[string]bool{"cleared": cleared, "confirmed": confirmed, "same": same}
+		if maps.DeleteFunc(answers, func(_ string, given bool) bool { return !given }); len(answers) != 1 {
 			return term.Usage(message.New("usage.import_answer"))
 		}
-		if req.Id, req.Items, req.Answer = args[0], args[1:], "confirmed"; cleared {
+
+		req.Id, req.Items, req.Answer = args[0], args[1:], slices.Collect(maps.Keys(answers))[0]
+		if cleared {
 			keptOut, err := c.ImportChecks.KeptOut(ctx, &nodepb.KeptOutRequest{Id: req.GetId(), Items: req.GetItems()})
 			if err != nil {
 				return err
 			}
-			req.Answer, req.KeptOut = "cleared", keptOut.GetKeptOut()
+			req.KeptOut = keptOut.GetKeptOut()
 		}
 		s, err := c.Imports.Answer(ctx, &req)
 		if err != nil {
@@ -143,6 +148,7 @@ with --cleared; its secrecy question follows, since what is damaged cannot be se
 	f := cmd.Flags()
 	f.BoolVar(&cleared, "cleared", false, "they are to be imported: they are not classified, or their damage is accepted")
 	f.BoolVar(&confirmed, "confirmed", false, "they are classified, and stay out")
+	f.BoolVar(&same, "same", false, "they are the registered items that they resemble, and keep their corrections and scans")
 	f.StringVar(&req.Reason, "reason", "", "the `REASON` (required)")
 	return cmd
 }

@@ -26,7 +26,7 @@ type problemsPage struct {
 func (p problemsPage) Answerable() bool {
 	confirmed := p.Kind == "classified" && strings.TrimSpace(p.All()) != "" // a row with a secrecy level has no key
 	damaged := slices.ContainsFunc(p.Rows, (*nodepb.ImportProblem).GetDamaged)
-	return (p.Kind == "question" || p.Kind == "after_deletion" || confirmed || damaged) && p.r.May("Imports/Answer")
+	return (p.Kind == "question" || p.Kind == "after_deletion" || p.Kind == "alike" || confirmed || damaged) && p.r.May("Imports/Answer")
 }
 
 // TakesAnswer reports whether a problem of an answerable kind has a check box.

@@ -42,7 +42,8 @@ func hasEnded(rec *registrypb.Record) bool {
 	return rec.GetPurgedAtMillis() != 0 || registry.StateOf(rec) == life.Cancelled
 }
 
-// importedBefore returns the cancelled and purged records that have had the key, the row or the first file of a line.
+// importedBefore returns the records that have had the key, the row or the first file of a line, and were cancelled or purged, or have
+// lost items.
 func (s *Service) importedBefore(ctx context.Context, a arrival) (all []*registrypb.Record, _ error) {
 	lines, err := a.lines()
 	if err != nil {
@@ -64,7 +65,8 @@ func (s *Service) importedBefore(ctx context.Context, a arrival) (all []*registr
 			all = append(all, later.Record)
 		}
 	}
-	return slices.DeleteFunc(all, func(rec *registrypb.Record) bool { return !hasEnded(rec) }), lineage.Err()
+	isWhole := func(rec *registrypb.Record) bool { return !hasEnded(rec) && len(registry.DestroyedItems(rec)) == 0 }
+	return slices.DeleteFunc(all, isWhole), lineage.Err()
 }
 
 // submittedBefore returns the unit's records that have had the archival code of a line, and were cancelled or have lost items.

@@ -90,7 +90,20 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) ([]*Earli
 	for i, e := range all {
 		e.marks = marks[i]
 	}
+	if rec.GetImport() != nil {
+		s.markSaidSame(all)
+	}
 	return all, nil
+}
+
+// markSaidSame lets items be recognised by the keys of the rows that officers have said to be them.
+func (s *Service) markSaidSame(items []*Earlier) {
+	said := s.c.SaidSame()
+	for _, e := range items {
+		for _, key := range said[e.ID().String()] {
+			e.marks = append(e.marks, mark{sameKey, uint64(exclusion.TagOf(key))})
+		}
+	}
 }
 
 // itemsOfLostImport goes by the keys that were sealed with the record.

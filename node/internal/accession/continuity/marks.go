@@ -101,6 +101,16 @@ func (m marker) ofRegistered(first, now *item.Item, sourceFiles []item.File) []m
 	return all
 }
 
+// IsSurely reports whether a line of an import has a likeness with an imported item that is no guess.
+func IsSurely(line *item.Item, v *itemlist.Versions, sameSource bool) bool {
+	own, other := marker{"own"}, marker{"other"}
+	if sameSource {
+		other = own
+	}
+	marks := other.ofRegistered(v.First, v.Now, v.SourceFiles)
+	return slices.ContainsFunc(own.of(line), func(x mark) bool { return !x.Kind.isGuess() && slices.Contains(marks, x) })
+}
+
 // ownDigests returns those of an item's files, with the pages that it has of a shared one. An empty file is like every other.
 func ownDigests(it *item.Item) string {
 	var sums []string

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 
+	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
@@ -35,6 +36,8 @@ type Config struct {
 	SourceOf func(batch string) string
 	// ImportedBefore returns the positions of the records that may have had some items of an import.
 	ImportedBefore func(context.Context, []*item.Item) ([]uint64, error)
+	// SaidSame returns by the ID of an item the keys of the rows that officers of an import have said to be that item.
+	SaidSame func() map[string][]importplan.Key
 	// CancelledWithImport reports whether a record has ended only because its import was taken back.
 	CancelledWithImport func(*registrypb.Record) bool
 }

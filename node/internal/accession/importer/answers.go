@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// ActionAnswer is the audit log's action for an answer about one item. Its reason is CLEARED, CONFIRMED or DAMAGED.
+// ActionAnswer is the audit log's action for an answer about one item. Its reason is CLEARED, CONFIRMED, DAMAGED or SAME.
 const ActionAnswer = "import-answer"
 
 const (
@@ -38,9 +39,11 @@ const (
 type answer struct {
 	Confirmed   bool            `json:"confirmed,omitempty"`   // it is classified
 	Fingerprint []byte          `json:"fingerprint,omitempty"` // with which the plan's question was cleared
-	After       []string        `json:"after,omitempty"`       // cancelled or destroyed records despite which it is to be imported
-	Released    []string        `json:"released,omitempty"`    // by two officers: purged records, and IDs of exclusions that confirm it
+	After       []string        `json:"after,omitempty"`       // cancelled records despite which it is to be imported
+	Released    []string        `json:"released,omitempty"`    // by two officers: destroyed or purged records, and IDs of exclusions that confirm it
 	Cleared     []string        `json:"cleared,omitempty"`     // IDs of exclusions that ask about it, and ownFindings
+	Same        string          `json:"same,omitempty"`        // ID of the registered item that it is
+	Unlike      []string        `json:"unlike,omitempty"`      // IDs of registered items that it only resembles
 	Words       []ingest.Answer `json:"words,omitempty"`       // for its inspection report. One without questions is about the plan's
 }
 
@@ -49,10 +52,10 @@ const ownFindings = "findings"
 
 // takesAgain reports whether the item is to be imported although a record had it, or may have. A block can still be lifted.
 func (a answer) takesAgain(rec *registrypb.Record) bool {
-	if registry.Blocked(rec) {
-		return rec.GetPurgedAtMillis() != 0 && slices.Contains(a.Released, rec.GetNumber())
+	if rec.GetPurgedAtMillis() != 0 || rec.GetDestroyedAtMillis() != 0 {
+		return slices.Contains(a.Released, rec.GetNumber())
 	}
-	return slices.Contains(a.After, rec.GetNumber())
+	return !registry.Blocked(rec) && slices.Contains(a.After, rec.GetNumber())
 }
 
 // clearsOwn reports whether the answer covers a question that the registry has under the item's own code.
@@ -116,7 +119,8 @@ type question struct {
 	inPlan   bool     // the plan has asked about its row
 	findings []string // that the inspection has asked about
 	earlier  []string // IDs of the exclusions that ask about it
-	deleted  []string // numbers of cancelled or destroyed records
+	deleted  []string // numbers of cancelled records
+	alike    string   // ID of a registered item that it may be
 	keptOut  []keptOut
 	damage   []string // findings, as [damageOf] names them
 	row      uint32   // with damage
@@ -142,7 +146,7 @@ func (s *Service) openQuestion(plan *importplan.Plan, name string) (q question, 
 	for _, p := range problems {
 		err = errors.Join(err, s.addProblem(&q, p))
 	}
-	if err == nil && !q.asked() && len(q.deleted)+len(q.keptOut)+len(q.damage) == 0 {
+	if err == nil && !q.asked() && q.alike == "" && len(q.deleted)+len(q.keptOut)+len(q.damage) == 0 {
 		err = errNoQuestion(name)
 	}
 	return q, err
@@ -152,6 +156,8 @@ func (s *Service) addProblem(q *question, p *nodepb.ImportProblem) error {
 	switch id := paramOf(p, exclusionParam); {
 	case p.GetKind() == importplan.KindAfterDeletion:
 		return s.addDeleted(q, p)
+	case p.GetKind() == importplan.KindAlike:
+		q.alike = paramOf(p, "item")
 	case p.GetKind() == importplan.KindClassified && id != "":
 		q.keptOut = append(q.keptOut, keptOut{release: id, date: paramOf(p, "date"), row: p.GetRow()})
 	case damageOf(p) != "":
@@ -178,6 +184,9 @@ func (s *Service) addDeleted(q *question, p *nodepb.ImportProblem) error {
 		q.keptOut = append(q.keptOut, keptOut{release: number, record: number, date: exclusion.DateOf(rec.GetPurgedAtMillis()), row: p.GetRow()})
 	case registry.Blocked(rec):
 		return message.New("imports.blocked", "record", number).Wrap(rpc.ErrState)
+	case paramOf(p, "destroyed") != "", rec.GetDestroyedAtMillis() != 0:
+		date := cmp.Or(paramOf(p, "destroyed"), exclusion.DateOf(rec.GetDestroyedAtMillis()))
+		q.keptOut = append(q.keptOut, keptOut{release: number, destroyed: number, date: date, row: p.GetRow()})
 	default:
 		q.deleted = append(q.deleted, number)
 	}
@@ -186,8 +195,15 @@ func (s *Service) addDeleted(q *question, p *nodepb.ImportProblem) error {
 
 func (q question) asked() bool { return q.inPlan || len(q.findings)+len(q.earlier) > 0 }
 
-// cleared returns the earlier answer about the item with the officers' word that nothing stands in its way.
-func (q question) cleared(a answer, word ingest.Answer) answer {
+// cleared returns the earlier answer about the item with the officers' word that nothing stands in its way. With same, it is
+// the registered item that it resembles.
+func (q question) cleared(a answer, word ingest.Answer, same bool) answer {
+	if same {
+		a.Same = q.alike
+	} else if q.alike != "" {
+		a.Unlike = append(slices.Clip(a.Unlike), q.alike)
+	}
+
 	a.After, a.Cleared = slices.Concat(a.After, q.deleted), slices.Concat(a.Cleared, q.earlier)
 	for _, k := range q.keptOut {
 		a.Released = append(slices.Clip(a.Released), k.release)
@@ -214,15 +230,18 @@ func (s Server) Answer(ctx context.Context, req *nodepb.AnswerImportRequest) (*n
 		return nil, err
 	}
 
-	if err := s.answer(ctx, t, plan, questions, answerStates()[req.GetAnswer()], strings.TrimSpace(req.GetReason())); err != nil {
+	if err := s.answer(ctx, t, plan, questions, req); err != nil {
 		return nil, err
 	}
 	s.wake()
 	return s.status(t), nil
 }
 
+// answerSame says that rows are the registered items that they resemble.
+const answerSame = "same"
+
 func answerStates() map[string]importplan.State {
-	return map[string]importplan.State{"cleared": importplan.Waiting, "confirmed": importplan.Classified}
+	return map[string]importplan.State{"cleared": importplan.Waiting, answerSame: importplan.Waiting, "confirmed": importplan.Classified}
 }
 
 // toAnswer returns the questions of a request, if it may be carried out.
@@ -237,10 +256,15 @@ func (s *Service) toAnswer(ctx context.Context, req *nodepb.AnswerImportRequest)
 		return nil, nil, nil, errAnswer
 	}
 	questions, err := s.openQuestions(plan, req.GetItems())
-	if err == nil {
-		err = checkKeptOut(req.GetKeptOut(), questions, next)
+	if err != nil {
+		return nil, nil, nil, err
 	}
-	return t, plan, questions, err
+	for key, q := range questions {
+		if req.GetAnswer() == answerSame && q.alike == "" {
+			return nil, nil, nil, errNoQuestion(key.String())
+		}
+	}
+	return t, plan, questions, checkKeptOut(req.GetKeptOut(), questions, next)
 }
 
 var errAnswer = message.New("imports.answer", "n", fmt.Sprint(maxAnswered)).Wrap(rpc.ErrInvalid)
@@ -262,10 +286,10 @@ func (s *Service) openQuestions(plan *importplan.Plan, names []string) (map[impo
 }
 
 // answer tells the audit log, the registry, the state and the plan, in that order. After a crash the question is still open.
-func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, questions map[importplan.Key]question, next importplan.State,
-	reason string) error {
+func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, questions map[importplan.Key]question, req *nodepb.AnswerImportRequest) error {
+	next, same := answerStates()[req.GetAnswer()], req.GetAnswer() == answerSame
 	officer := rpc.CallerOf(ctx).Subject
-	word := ingest.NewAnswer(nil, officer, reason, time.Now())
+	word := ingest.NewAnswer(nil, officer, strings.TrimSpace(req.GetReason()), time.Now())
 	if approver := call.Approver(ctx); approver != "" {
 		word.Approver = call.AccountOf(identity.Subject{Account: approver, Code: officer.Code})
 	} else if damageIn(questions) != nil {
@@ -282,6 +306,8 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 			e.Reason = "CONFIRMED"
 		} else if len(q.damage) > 0 {
 			e.Reason = "DAMAGED"
+		} else if same {
+			e.Reason, e.Object = "SAME", e.Object+" "+q.alike
 		}
 		if err := s.c.Audit(e); err != nil {
 			return err
@@ -300,7 +326,7 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 			if next == importplan.Classified {
 				answers[key.String()] = answer{Confirmed: true}
 			} else {
-				answers[key.String()] = q.cleared(answers[key.String()], word)
+				answers[key.String()] = q.cleared(answers[key.String()], word, same)
 			}
 		}
 		st.Answers = answers

@@ -16,7 +16,8 @@ func SourceOf(batch string) string {
 	return sourceOf(id)
 }
 
-// EarlierRecords returns the positions of the records that may have had some of the items: by their keys, rows or first files.
+// EarlierRecords returns the positions of the records that may have had some of the items: by their keys, rows or first files,
+// or by the word of officers.
 func (s *Service) EarlierRecords(ctx context.Context, items []*item.Item) ([]uint64, error) {
 	if err := s.index.catchUpFor(ctx); err != nil {
 		return nil, err
@@ -36,7 +37,11 @@ func (s *Service) EarlierRecords(ctx context.Context, items []*item.Item) ([]uin
 		if err != nil {
 			return nil, err
 		}
-		for _, seq := range append(indexed, purged...) {
+		said, err := s.recordsSaidSame(it)
+		if err != nil {
+			return nil, err
+		}
+		for _, seq := range slices.Concat(indexed, purged, said) {
 			found[seq] = true
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
@@ -41,6 +42,22 @@ func (r *run) holdRegistered(ctx context.Context, items []*importplan.Item, outc
 	return nil
 }
 
+// holdIfMissed holds a record whose run has ended before it could. A new plan takes its items for done, so no run would come back to them.
+func (s *Service) holdIfMissed(ctx context.Context, rec *registrypb.Record, since string) error {
+	lineage := s.c.Ledger.State().Lineage()
+	isAsEarlier := func(h registry.Hold) bool { return bytes.HasPrefix(h.GetId(), holdPrefix(h.Record.GetNumber())) }
+	wasHeld := slices.ContainsFunc(lineage.Holds(registry.Version{Record: rec}), isAsEarlier)
+	if err := lineage.Err(); err != nil || wasHeld {
+		return err
+	}
+	return s.holdAsEarlier(ctx, rec.GetNumber(), since, "system")
+}
+
+func holdPrefix(number string) []byte {
+	sum := sha256.Sum256([]byte("dengbei/earlier-hold/v1\n" + number))
+	return sum[:8]
+}
+
 // holdChanged holds the records whose items get such an element from a take-over.
 func (r *revision) holdChanged(ctx context.Context, changes []*importplan.Change, by string) error {
 	for _, c := range changes {
@@ -66,10 +83,10 @@ func (s *Service) holdAsEarlier(ctx context.Context, number, since, by string) e
 		return err
 	}
 
-	ofRecord, ofDay := sha256.Sum256([]byte("dengbei/earlier-hold/v1\n"+number)), sha256.Sum256([]byte(since))
-	hold := &registrypb.HoldRecord{Id: slices.Concat(ofRecord[:8], ofDay[:8]), Centre: s.c.Node.Centre, Seq: rec.GetSeq()}
+	ofRecord, ofDay := holdPrefix(number), sha256.Sum256([]byte(since))
+	hold := &registrypb.HoldRecord{Id: slices.Concat(ofRecord, ofDay[:8]), Centre: s.c.Node.Centre, Seq: rec.GetSeq()}
 	for _, h := range rec.GetHolds() {
-		if bytes.Equal(h.GetId(), hold.GetId()) || bytes.HasPrefix(h.GetId(), ofRecord[:8]) && h.GetLiftedAtMillis() == 0 {
+		if bytes.Equal(h.GetId(), hold.GetId()) || bytes.HasPrefix(h.GetId(), ofRecord) && h.GetLiftedAtMillis() == 0 {
 			return nil
 		}
 	}

@@ -42,8 +42,11 @@ func (v *standings) Alike(trait importplan.Trait) (found []importplan.Registrati
 		if err != nil {
 			return nil, err
 		}
-		if storage.NotDestroyed(rec) == nil && registry.ItemDestroyedAt(rec, a.ordinal) == 0 {
-			found = append(found, importplan.Registration{Key: a.key, Record: rec.GetNumber(), Ordinal: a.ordinal, SameSource: a.source == sourceOf(v.id)})
+		if !registry.Blocked(rec) {
+			found = append(found, importplan.Registration{
+				Key: a.key, Record: rec.GetNumber(), Ordinal: a.ordinal, SameSource: a.source == sourceOf(v.id),
+				Destroyed: rec.GetDestroyedAtMillis() != 0 || registry.ItemDestroyedAt(rec, a.ordinal) != 0,
+			})
 		}
 	}
 	return found, nil

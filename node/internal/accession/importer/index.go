@@ -1,10 +1,12 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"dengbei/node/internal/accession/exclusion"
@@ -289,8 +291,9 @@ func (x *index) recordsOf(id string) (all []*registrypb.Record, err error) {
 	return all, err
 }
 
-// addFingerprints reads the item lists that were not read yet, of the records that are kept.
-func (x *index) addFingerprints(ctx context.Context) error {
+// addFingerprints reads the item lists that were not read yet, of the records that are kept. It gives hold each one with an item that its
+// earlier archive has held, before it notes the list as read.
+func (x *index) addFingerprints(ctx context.Context, hold func(ctx context.Context, rec *registrypb.Record, since string) error) error {
 	var records []*registrypb.Record
 	err := x.use(func() (err error) {
 		records, err = x.records("knows IN (?, ?)", knowsTags, knowsFingerprints)
@@ -305,16 +308,25 @@ func (x *index) addFingerprints(ctx context.Context) error {
 			continue
 		}
 		var items []listedItem
+		var heldSince string
 		err := x.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 			key, fingerprint := importplan.Identify(it)
 			sizes, specific := importplan.TraitsOf(it)
 			items = append(items, listedItem{key, fingerprint, append(specific, sizes)})
+			if i := slices.IndexFunc(it.Metadata, statesHold); i >= 0 {
+				heldSince = cmp.Or(heldSince, it.Metadata[i].Value)
+			}
 			return nil
 		})
 		if err != nil && rec.GetEnded() != nil && !registry.MayHaveItemsInForce(rec) { // none of its items could be registered twice
 			continue
 		} else if err != nil {
 			return errBehind(rec, err)
+		}
+		if heldSince != "" {
+			if err := hold(ctx, rec, heldSince); err != nil {
+				return err
+			}
 		}
 		if err := x.commit(func(tx *sql.Tx) error { return putListed(tx, rec.GetSeq(), items) }); err != nil {
 			return fmt.Errorf("index imported items: %w", err)

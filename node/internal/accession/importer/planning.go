@@ -54,7 +54,7 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 	if err := t.closePlan(); err != nil {
 		return err
 	}
-	if err := s.index.addFingerprints(ctx); err != nil {
+	if err := s.index.addFingerprints(ctx, s.holdIfMissed); err != nil {
 		return err
 	}
 	t.note(func(p *progress) { p.waits = false })

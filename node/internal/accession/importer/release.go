@@ -18,9 +18,9 @@ import (
 
 // keptOut is a decision about an item that only two officers can overrule.
 type keptOut struct {
-	release      string // for [answer.Released]
-	record, date string // as in [nodepb.KeptOut]
-	row          uint32
+	release                 string // for [answer.Released]
+	record, destroyed, date string // as in [nodepb.KeptOut]
+	row                     uint32
 }
 
 // KeptOut implements [nodepb.ImportChecksServer].
@@ -42,9 +42,9 @@ func decisionsOf(questions map[importplan.Key]question) []*nodepb.KeptOut {
 	decisions := map[keptOut]*nodepb.KeptOut{}
 	for _, q := range questions {
 		for _, k := range q.keptOut {
-			same := keptOut{record: k.record, date: k.date}
+			same := keptOut{record: k.record, destroyed: k.destroyed, date: k.date}
 			if decisions[same] == nil {
-				decisions[same] = &nodepb.KeptOut{Record: k.record, Date: k.date}
+				decisions[same] = &nodepb.KeptOut{Record: k.record, Destroyed: k.destroyed, Date: k.date}
 			}
 			decisions[same].Rows = append(decisions[same].Rows, k.row)
 		}
@@ -57,7 +57,7 @@ func decisionsOf(questions map[importplan.Key]question) []*nodepb.KeptOut {
 		slices.Sort(d.Rows)
 	}
 	return slices.SortedFunc(maps.Values(decisions), func(a, b *nodepb.KeptOut) int {
-		return cmp.Or(cmp.Compare(a.GetDate(), b.GetDate()), cmp.Compare(a.GetRecord(), b.GetRecord()))
+		return cmp.Or(cmp.Compare(a.GetDate(), b.GetDate()), cmp.Compare(a.GetRecord(), b.GetRecord()), cmp.Compare(a.GetDestroyed(), b.GetDestroyed()))
 	})
 }
 

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -27,6 +28,7 @@ type standings struct {
 	exclusions *exclusion.View
 
 	// What was looked up so far:
+	lineage   *registry.Lineage
 	records   map[uint64]*registrypb.Record
 	cancelled map[uint64]bool // see [standings.mayReturn]
 	withheld  map[uint64]search.Withheld
@@ -37,6 +39,7 @@ func (s *Service) standingsOf(ctx context.Context, t *task) (v *standings, err e
 	v = &standings{
 		Service: s, ctx: ctx, id: t.id, answers: t.current().Answers, records: map[uint64]*registrypb.Record{},
 		cancelled: map[uint64]bool{}, withheld: map[uint64]search.Withheld{}, lists: map[string]*importplan.List{},
+		lineage: s.c.Ledger.State().Lineage(),
 	}
 	for _, other := range s.all() {
 		if answers := other.current().Answers; len(answers) > 0 {
@@ -113,16 +116,26 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 // carried says that it is sure to get back its label and term, which a row under an alias is not.
 func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer, carried bool) (importplan.Known, error) {
 	ended := importplan.Known{Standing: importplan.Ended, Record: rec.GetNumber()}
+	version := registry.Version{Record: rec, Ordinal: ordinal}
+	if at := v.lineage.DestroyedAt(version); at != 0 && !registry.Blocked(rec) {
+		if slices.Contains(a.Released, rec.GetNumber()) {
+			return importplan.Known{}, nil
+		}
+		why := message.New("imports.destroyed", "item", item.ID{Record: rec.GetNumber(), Ordinal: ordinal}.String(), "destroyed", exclusion.DateOf(at))
+		ended.Problems = []*nodepb.ImportProblem{importplan.NewProblem(importplan.KindAfterDeletion, "", why)}
+		return ended, nil
+	}
+
 	switch withheld, err := v.isWithheld(rec, ordinal); {
-	case err != nil:
-		return ended, err
+	case err != nil || v.lineage.Err() != nil:
+		return ended, errors.Join(err, v.lineage.Err())
 	case withheld:
 		why := withParam(errWithheld(rec.GetNumber()), withheldParam, "true")
 		ended.Problems = []*nodepb.ImportProblem{importplan.NewProblem(importplan.KindAfterDeletion, "", why)}
 	case a.takesAgain(rec), carried && v.mayReturn(rec, ordinal):
 		return importplan.Known{}, nil
 	case v.mayReturn(rec, ordinal):
-		appraised := v.c.Ledger.State().Lineage().KeptUntil(registry.Version{Record: rec, Ordinal: ordinal}) != 0
+		appraised := v.lineage.KeptUntil(version) != 0
 		if restricted, err := v.c.Lists.RestrictedByCorrection(rec, ordinal); err != nil || !restricted && !appraised {
 			return importplan.Known{}, err
 		}

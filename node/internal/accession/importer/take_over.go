@@ -141,7 +141,7 @@ func (s *Service) takeOverAll(ctx context.Context, t *task) error {
 	if err := s.catchUp(ctx); err != nil {
 		return err
 	}
-	if err := s.index.addFingerprints(ctx); err != nil {
+	if err := s.index.addFingerprints(ctx, s.holdIfMissed); err != nil {
 		return err
 	}
 	now := t.current()

@@ -52,6 +52,9 @@ func (h *holdings) registerAll(p *Plan) *earlier {
 func (e *earlier) IsEmpty() bool                     { return len(e.lists) == 0 }
 func (e *earlier) List(record string) (*List, error) { return e.lists[record], nil }
 
+func (*earlier) Doubt(Key, *item.Item, Registration) (Doubt, error) { return Doubt{}, nil }
+func (*earlier) Continues(*item.Item, Registration) (bool, error)   { return false, nil }
+
 func (e *earlier) Alike(trait Trait) ([]Registration, error) {
 	for i := range e.traits[trait] {
 		e.traits[trait][i].SameSource = !e.elsewhere

@@ -22,10 +22,14 @@ import (
 type History interface {
 	// IsEmpty reports that no item was ever imported.
 	IsEmpty() bool
-	// Alike returns the newest items with a trait whose files are still kept, also those of cancelled records.
+	// Alike returns the newest items with a trait that are not blocked, also cancelled and destroyed ones.
 	Alike(Trait) ([]Registration, error)
 	// List returns the items of a record, or none if they cannot be read.
 	List(record string) (*List, error)
+	// Doubt returns that between an item and a new row with a key, which line describes without its files.
+	Doubt(key Key, line *item.Item, c Registration) (Doubt, error)
+	// Continues reports whether a line is sure to be registered as the next version of an item.
+	Continues(line *item.Item, c Registration) (bool, error)
 }
 
 // Registration is an item in a record.
@@ -34,6 +38,7 @@ type Registration struct {
 	Record     string
 	Ordinal    int  // from 1
 	SameSource bool // it was imported from the plan's folder and catalogues
+	Destroyed  bool
 }
 
 // List is the item list of a record.
@@ -168,7 +173,7 @@ func (b *builder) recognise(d *draft) error {
 			return err
 		}
 		was := list.At(c.Ordinal)
-		if was == nil || d.isOfOtherFonds(list.VersionsAt(c.Ordinal)) && !d.hasOwnFilesIn(c, list) {
+		if was == nil || c.Destroyed || d.isOfOtherFonds(list.VersionsAt(c.Ordinal)) && !d.hasOwnFilesIn(c, list) {
 			continue
 		}
 		known, err := b.registered.Lookup(c.Key, was.Code)
@@ -188,7 +193,7 @@ func (b *builder) recognise(d *draft) error {
 			return nil
 		}
 	}
-	return nil
+	return b.askIfAlike(d, own.Files, candidates, sums)
 }
 
 // describesContent reports a field that a corrected code, a new scan or another folder leaves as it is.
@@ -257,17 +262,23 @@ func (b *builder) hasContentOf(files []File, was *item.Item, sums map[string]str
 	return 2*same >= min(len(sample), len(was.Files)), nil
 }
 
-// isFileOf reports whether a registered item has the content of a file. sums keeps the digests of those that were read.
+// isFileOf reports whether a registered item has the content of a file.
 func (b *builder) isFileOf(path string, was *item.Item, sums map[string]string) (bool, error) {
+	sum, err := b.digestOf(path, sums)
+	return slices.ContainsFunc(was.Files, func(old item.File) bool { return old.SHA256 == sum }), err
+}
+
+// digestOf returns that of a file, or "" if it cannot be read. sums keeps the digests of those that were read.
+func (b *builder) digestOf(path string, sums map[string]string) (string, error) {
 	if _, read := sums[path]; !read {
 		sum, err := b.source.Digest(b.ctx, path)
 		if sums[path] = ""; err == nil {
 			sums[path] = sum.Hex()
 		} else if b.endsBuild(err) {
-			return false, err
+			return "", err
 		}
 	}
-	return slices.ContainsFunc(was.Files, func(old item.File) bool { return old.SHA256 == sums[path] }), nil
+	return sums[path], nil
 }
 
 // endsBuild reports an error for which no single file is to blame.
@@ -288,7 +299,7 @@ func (b *builder) findExposed(n int32, e *entry) error {
 			return err
 		}
 		for _, c := range alike {
-			if slices.Contains(b.exposed[n], c.Record) {
+			if c.Destroyed || slices.Contains(b.exposed[n], c.Record) {
 				continue
 			}
 			if has, err := b.hasFile(c, e.path, c.SameSource && path == e.path, sums); err != nil {

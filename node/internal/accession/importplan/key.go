@@ -115,7 +115,7 @@ type Standing int
 const (
 	New       Standing = iota
 	Imported           // it is in an imported record
-	Ended              // it was cancelled, destroyed or purged: after_deletion
+	Ended              // it was cancelled, destroyed or purged, or may be a registered item
 	Confirmed          // an officer has confirmed that it is classified
 	Cleared            // an officer has cleared its question; this holds while the fingerprint is the same, or for any if that is zero
 )

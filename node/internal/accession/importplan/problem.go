@@ -36,12 +36,13 @@ const (
 	KindVolume            = "volume"
 	KindSkipped           = "skipped"
 	KindUnchecked         = "unchecked"
+	KindAlike             = "alike"
 )
 
 // kinds is the order in which problems are listed. Their places are stored, so a new one comes last.
 var kinds = []string{KindClassified, KindQuestion, KindAfterDeletion, KindNoFiles, KindNoRow, KindRepeatedCode, KindSharedFile, KindPageCount,
 	KindBadValue, KindBadFile, KindLink, KindUnreadable, KindInspection, KindAlreadyRegistered, KindChanged, KindGone, KindVolume, KindSkipped,
-	KindUnchecked}
+	KindUnchecked, KindAlike}
 
 // firstKind is the number under which kinds[0] is stored. From 2 to 127 a number takes one byte, as does its negative.
 const firstKind = 2
