@@ -116,10 +116,8 @@ func TestADestroyedItemIsImportedAgainOnlyByTwoOfficers(t *testing.T) {
 			h.run()
 			h.want("done 2/0/0/0")
 
-			if name != "with another title" { // which leaves too little for a link
-				h.awaitLists()
-				wantEqual(t, "it is still restricted", newItemDesk(t, h.Centre).show(servicetest.ItemID(h.newest(), 1)).GetRestricted(), true)
-			}
+			h.awaitLists()
+			wantEqual(t, "it is still restricted", newItemDesk(t, h.Centre).show(servicetest.ItemID(h.newest(), 1)).GetRestricted(), true)
 		})
 	}
 }

@@ -85,15 +85,25 @@ func (s *Service) SaidSame() map[string][]importplan.Key {
 	return all
 }
 
-// recordsSaidSame returns the records with the items that officers have said a row to be.
-func (s *Service) recordsSaidSame(it *item.Item) (seqs []uint64, _ error) {
+// recordsAnsweredFor returns the records that officers' answers about a row name: that of the item which it is, and those in spite
+// of whose destruction they have let it in.
+func (s *Service) recordsAnsweredFor(it *item.Item) (seqs []uint64, _ error) {
 	key, _ := importplan.Identify(it)
+	var numbers []string
 	for _, t := range s.all() {
-		id, err := item.ParseID(t.current().Answers[key.String()].Same)
-		if err != nil {
-			continue
+		a := t.current().Answers[key.String()]
+		if id, err := item.ParseID(a.Same); err == nil {
+			numbers = append(numbers, id.Record)
 		}
-		rec, err := s.c.Ledger.State().RecordByNumber(id.Record)
+		for _, released := range a.Released {
+			if _, err := registry.ParseNumber(released); err == nil { // the others are IDs of exclusions
+				numbers = append(numbers, released)
+			}
+		}
+	}
+
+	for _, number := range numbers {
+		rec, err := s.c.Ledger.State().RecordByNumber(number)
 		if errors.Is(err, registry.ErrNotFound) { // as after a rollback
 			continue
 		} else if err != nil {

@@ -37,7 +37,7 @@ func (s *Service) EarlierRecords(ctx context.Context, items []*item.Item) ([]uin
 		if err != nil {
 			return nil, err
 		}
-		said, err := s.recordsSaidSame(it)
+		said, err := s.recordsAnsweredFor(it)
 		if err != nil {
 			return nil, err
 		}
