@@ -183,7 +183,7 @@ func (l *Lineage) holdable(r *registrypb.Record) []uint32 {
 		ordinals = append(ordinals, h.GetItems()...)
 	}
 
-	for i := range r.GetScanOf().GetOrdinals() {
+	for i := range l.Scanned(Version{Record: r}) {
 		ordinals = append(ordinals, uint32(i+1))
 	}
 	for _, scans := range l.Scans(r) {
