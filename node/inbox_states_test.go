@@ -15,6 +15,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/disaster/offline"
@@ -208,7 +209,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.do(s.Release(o.as("deputy"), &nodepb.ReleaseDisposalRequest{Id: d.GetId(), Witnesses: []string{"甲", "乙"}}))
 			o.waits("offline_copies", "operator custodian", "K-01")
 		},
-		"signature unit_agreement transfer custody opening": func(t *testing.T, o *office) {
+		"signature unit_agreement transfer custody opening catalogue": func(t *testing.T, o *office) {
 			signed := o.Offer(t, &nodepb.ProposeUnitAgreementRequest{Custody: registry.CustodyAtRegistration, UntilMillis: soon})
 			o.waits("signature", "unit", "协议〔2026〕1号")
 			o.do(units.RegistrantsServer{Service: o.Units}.Agree(o.as("unit"), signed))
@@ -234,6 +235,16 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.do(s.Accept(o.as("registrar"), &nodepb.AcceptTransferRequest{Id: x.GetId(), Unit: unit, Count: x.GetCount(), Statement: x.GetStatement()}))
 			o.do(o.Openings.Job().Run(t.Context()))
 			o.waits("opening", staff)
+
+			openings := opening.Server{Service: o.Openings}
+			due, err := openings.List(o.as("registrar"), &nodepb.ListOpeningsRequest{State: "due"})
+			fixture.Must(t, err)
+			items := []*nodepb.ReviewedItem{due.GetItems()[0].GetItem()}
+			o.do(openings.Decide(o.as("registrar"), &nodepb.DecideOpeningRequest{Items: items, Decision: "opened", Reason: "期满"}))
+			o.open("registrar", "/openings/publish", "catalogue_fields=title", http.StatusOK)
+			o.Block(t, rec.GetNumber())
+			o.do(o.Openings.CatalogueJob().Run(t.Context()))
+			o.waits("catalogue", staff, `href="/openings/publish"`)
 		},
 		"report own_report application credential succession": func(t *testing.T, o *office) {
 			s, registrar := units.RegistrantsServer{Service: o.Units}, o.as("registrar")

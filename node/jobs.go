@@ -32,7 +32,7 @@ func (n *Node) gatedJobs() []job.Job {
 		n.base.Outbox.Job(), job.Loop("replication", n.replicate), job.Loop("audit-log-head", n.voucher.Register),
 		job.Loop("audit-log-copies", n.voucher.Copy), s.Cluster.ConsultJob(), s.Rollbacks.Job(), s.Comparer.Job(), s.Integrity.Job(),
 		s.Corroboration.Job(n.ledger.Changed),
-		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Offline.Job(), s.Openings.Job(),
+		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Offline.Job(), s.Openings.Job(), s.Openings.CatalogueJob(),
 		s.Comparer.ConfirmJob(), s.Guard.Job(), s.Resealing.Job(), s.Exclusions.Job(), s.Rescan.Job(), s.Continuity.Job(),
 	}
 	return slices.Concat(

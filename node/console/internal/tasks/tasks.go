@@ -41,6 +41,7 @@ func Kinds() map[string]Kind {
 		"mark":       {"FullText/Answer", "full-text/answer?id={}", "", "", 0},
 		"classified": {"FullText/Answer", "full-text/answer?id={}", "", "", 0},
 		"opening":    {"Openings/Decide", "openings", "", "", 0},
+		"catalogue":  {"Openings/Publish", "openings/publish", "", "", 0},
 
 		"lost":            {"Losses/GiveUp", "copies/lost", "", alarm.Lost, Merged},
 		"silent_holder":   {"Losses/GiveUp", "copies/lost", "", "", Explained | Merged},

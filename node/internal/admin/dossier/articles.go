@@ -133,10 +133,16 @@ func (r *report) destructions(ctx context.Context) (measurement, error) {
 }
 
 func (r *report) catalogue(ctx context.Context) (measurement, error) {
+	outdated, err := r.s.Openings.IsCatalogueOutdated(ctx)
+	if err != nil {
+		return measurement{}, err
+	}
+	outdated = outdated || r.unpublished // the audit log also knows the exports of a lost server
+
 	n, err := r.s.Openings.Count(ctx)
-	m := judge(n.Due == 0 && !r.unpublished && (n.Opened == 0 || r.published > 0),
+	m := judge(n.Due == 0 && !outdated && (n.Opened == 0 || r.published > 0),
 		r.T("catalogue.is", "opened", n.Opened, "closed", n.Closed, "due", n.Due, "unread", n.Unread, "published", r.published))
-	if r.unpublished {
+	if outdated {
 		m.evidence += r.T("catalogue.outdated")
 	}
 	if m.verdict == drill.Met && (n.Opened == 0 || n.Unread > 0) {

@@ -83,13 +83,15 @@ func (s *Service) nextDue(ctx context.Context, x *registrypb.Transfer) (next int
 	return next, final, nil
 }
 
-// Due reminds of the review.
-func (s *Service) Due(_, _ time.Time) ([]*nodepb.DueItem, error) {
-	since := s.dueSince.Load()
-	if since == 0 {
-		return nil, nil
+// Due reminds of the review, and of an outdated public catalogue.
+func (s *Service) Due(_, _ time.Time) (due []*nodepb.DueItem, _ error) {
+	if since := s.dueSince.Load(); since != 0 {
+		due = append(due, call.Remind(&nodepb.DueItem{Kind: "opening", Subject: s.c.Node.Centre, SinceMillis: since}, message.New("due.opening")))
 	}
-	return []*nodepb.DueItem{call.Remind(&nodepb.DueItem{Kind: "opening", Subject: s.c.Node.Centre, SinceMillis: since}, message.New("due.opening"))}, nil
+	if since := s.outdatedSince.Load(); since != 0 {
+		due = append(due, call.Remind(&nodepb.DueItem{Kind: "catalogue", Subject: s.c.Node.Centre, SinceMillis: since}, message.New("due.catalogue")))
+	}
+	return due, nil
 }
 
 // Counts are the items in the archive's custody by their state. Unread counts records.

@@ -54,6 +54,8 @@ type catalogue struct {
 	zip  *zip.Writer
 	sums []byte
 	rows []byte // of all pages so far, as a script for the search
+
+	items map[uint64][]int // see [published]
 }
 
 type column struct {
@@ -119,8 +121,8 @@ func (s Server) Publish(req *nodepb.PublishCatalogueRequest, stream nodepb.Openi
 	if len(c.Fields) == 0 || slices.ContainsFunc(c.Fields, unknown) || len(slices.Compact(slices.Sorted(slices.Values(c.Fields)))) < len(c.Fields) {
 		return fmt.Errorf("want some of the fields code, title, author, document_number, date, year, fonds and retention, each once: %w", rpc.ErrInvalid)
 	}
-	return call.SendFile(stream, func(w io.Writer) error {
-		c.zip = zip.NewWriter(w)
+	err = call.SendFile(stream, func(w io.Writer) error {
+		c.zip, c.items = zip.NewWriter(w), map[uint64][]int{}
 		if err := s.writeCatalogue(ctx, c); err != nil {
 			return err
 		}
@@ -129,6 +131,20 @@ func (s Server) Publish(req *nodepb.PublishCatalogueRequest, stream nodepb.Openi
 		}
 		return c.zip.Close()
 	})
+	if err != nil {
+		return err
+	}
+	return s.notePublished(published{c.Fields, c.items})
+}
+
+// rowsOf returns those items of a record that a catalogue lists, in their order.
+func (s *Service) rowsOf(ctx context.Context, c *catalogue, h held) (rows []entry, _ error) {
+	err := s.each(ctx, h, stateOpened, func(e entry) {
+		if c.isAsReviewed(e) && !e.rendition {
+			rows = append(rows, e)
+		}
+	})
+	return rows, err
 }
 
 // writeCatalogue writes the pages and the workbook from one reading, so that they agree.
@@ -139,20 +155,18 @@ func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
 	}
 	table := sheet.Table{Rows: func(row func([]any) error) error {
 		for _, h := range all {
-			var opened []*item.Item
-			err := s.each(ctx, h, stateOpened, func(e entry) {
-				if c.isAsReviewed(e) && !e.rendition {
-					opened = append(opened, e.public)
-				}
-			})
+			opened, err := s.rowsOf(ctx, c, h)
 			if errors.Is(err, registry.ErrBlocked) || errors.Is(err, rpc.ErrLost) {
 				continue
 			}
 			for i := 0; i < len(opened) && err == nil; i++ {
-				err = c.add(opened[i], row)
+				err = c.add(opened[i].public, row)
 			}
 			if err != nil {
 				return err
+			}
+			if len(opened) > 0 {
+				c.items[h.GetSeq()] = ordinalsOf(opened)
 			}
 		}
 		return nil

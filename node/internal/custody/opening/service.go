@@ -49,6 +49,9 @@ type Service struct {
 	wake     chan struct{}
 	dueSince atomic.Int64 // of an item that waits for its review; 0: none does
 
+	publishing    sync.Mutex   // held while the last export is stored or compared
+	outdatedSince atomic.Int64 // when it was found to list too much; 0: it was not
+
 	mu    sync.Mutex       // guards quiet
 	quiet map[string]int64 // by transfer: before when none of its undecided items is due
 }

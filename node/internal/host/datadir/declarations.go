@@ -288,6 +288,10 @@ func progressStores() []Declaration {
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
 	}, {
+		Store: PublicCatalogue, Name: "items in the last public catalogue", Kind: Progress,
+		Damage:   Damage{Effect: "no task asks for a new catalogue until the next export", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
 		Store: PrintedUses, Name: "requests whose copies were printed", Kind: Progress,
 		Damage:   Damage{Effect: "their reminders come back", Unreported: Deletion},
 		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,

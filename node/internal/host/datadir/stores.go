@@ -75,6 +75,7 @@ const (
 
 	NotificationSecrets Store = "notification-secrets/"
 	WebCertificate      Store = "web-installed.pem"
+	PublicCatalogue     Store = "openings/published.json"
 	Quarantine          Store = "quarantine/"
 	Outbox              Store = "events/"
 	Reviews             Store = "reviews/"
