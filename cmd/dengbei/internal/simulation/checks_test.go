@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/status/alarm"
