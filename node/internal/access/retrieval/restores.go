@@ -134,7 +134,8 @@ type payload struct{ files, sizeBytes uint64 }
 type selection struct {
 	records []uint64 // in the order of the log
 	payload          // of all of them
-	partly  bool     // some of them also have items of another fonds than the one that is meant
+	each    map[uint64]payload
+	partly  bool // some of them also have items of another fonds than the one that is meant
 }
 
 // end returns the position behind the last record.
@@ -174,7 +175,7 @@ func (s *Service) selected(ctx context.Context, g grant, before uint64) (*select
 			return nil, err
 		}
 	}
-	out := &selection{records: slices.Sorted(maps.Keys(in)), partly: partly}
+	out := &selection{records: slices.Sorted(maps.Keys(in)), each: in, partly: partly}
 	if err := s.noneBlocked(out.records); err != nil {
 		return nil, err
 	}
@@ -203,11 +204,12 @@ func (s *Service) candidates(ctx context.Context, g grant, before uint64) (map[u
 	return in, nil
 }
 
-// noneBlocked refuses a restore that names a blocked record before it is registered: the report of a purge lists who has copies.
+// noneBlocked refuses a restore that names a blocked record before it is registered: the report of a purge lists who has copies. A purged
+// one can never be given out again, and is named as missing like any that was destroyed.
 func (s *Service) noneBlocked(selected []uint64) error {
 	purges, err := s.ledger.State().Purges()
 	for _, p := range purges {
-		if _, named := slices.BinarySearch(selected, p.GetBlock().GetSeq()); named && p.GetUnblocking() == nil {
+		if _, named := slices.BinarySearch(selected, p.GetBlock().GetSeq()); named && p.GetUnblocking() == nil && p.GetPurgedAtMillis() == 0 {
 			rec, err := s.ledger.State().RecordBySeq(p.GetBlock().GetSeq())
 			if err != nil {
 				return err
@@ -233,7 +235,7 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 				return nil, fmt.Errorf("record %s lies at centre %s, restore it there: %w", number, s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrElsewhere)
 			}
 			var p payload
-			if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
+			if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err == nil && storage.NotDestroyed(rec) == nil {
 				p.files, p.sizeBytes = hidden.Payload()
 			}
 			out[rec.GetSeq()] = p
@@ -864,6 +866,9 @@ func (s UsesServer) Plan(ctx context.Context, req *nodepb.RestoreRequest) (*node
 		return plan, nil
 	}
 	g.before = found.end()
+	if err := s.deductDestroyed(ctx, plan, found, &g); err != nil {
+		return nil, err
+	}
 	if g.partly() || g.catalogue {
 		if plan.Files, plan.SizeBytes, err = s.count(ctx, found.records, &g); err != nil {
 			return nil, err
@@ -912,7 +917,7 @@ func (s *Service) count(ctx context.Context, records []uint64, g *grant) (files,
 			return 0, 0, err
 		}
 		for f, err := range rec.Files {
-			if err != nil && g.catalogue { // the restore names the record, and goes on
+			if (err != nil && g.catalogue) || errors.Is(err, registry.ErrDestroyed) { // the restore names the record, and goes on
 				break
 			} else if err != nil {
 				return 0, 0, err
