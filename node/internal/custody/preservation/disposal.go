@@ -608,7 +608,7 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 	for _, r := range d.GetReleases() {
 		v.Destroyed += uint32(len(r.GetRecords()))
 	}
-	left, err := s.countItems(a, v)
+	left, err := s.countItems(d, v)
 	if err != nil {
 		return nil, err
 	}
@@ -672,7 +672,7 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 		}
 		v.Records = append(v.Records, r)
 	}
-	if v.Items, err = s.itemViews(ctx, d.GetAppraisal()); err != nil {
+	if v.Items, err = s.itemViews(ctx, d); err != nil {
 		return nil, err
 	}
 	if err := s.markVersions(d.GetAppraisal(), v); err != nil {

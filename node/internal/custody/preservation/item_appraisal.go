@@ -248,9 +248,9 @@ func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalI
 
 // countItems adds to a view how many items an appraisal is to destroy, and how many of them are gone. It reports whether an order can
 // still take any.
-func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) (left bool, _ error) {
+func (s *Service) countItems(d *registrypb.Disposal, v *nodepb.Disposal) (left bool, _ error) {
 	lineage := s.ledger.State().Lineage()
-	for _, x := range a.GetItems() {
+	for _, x := range d.GetAppraisal().GetItems() {
 		if x.GetKeepUntilMillis() != 0 {
 			continue
 		}
@@ -262,7 +262,7 @@ func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) (left 
 		left = left || len(registry.ItemsToDestroy(rec, x)) > 0
 		for _, ordinal := range x.GetOrdinals() {
 			v.DestroyItems++
-			if itemGoneAt(lineage, registry.Version{Record: rec, Ordinal: int(ordinal)}) != 0 {
+			if itemGoneAt(lineage, d, registry.Version{Record: rec, Ordinal: int(ordinal)}) != 0 {
 				v.DestroyedItems++
 			}
 		}
@@ -270,20 +270,26 @@ func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) (left 
 	return left, lineage.Err()
 }
 
-// itemGoneAt returns when an appraised item was destroyed, in milliseconds; 0 if it was not.
-func itemGoneAt(lineage *registry.Lineage, v registry.Version) int64 {
-	if at := registry.ItemDestroyedAt(v.Record, v.Ordinal); at != 0 || movedTo(lineage, v) != "" {
-		return at
+// itemGoneAt returns when an appraised item was destroyed, in milliseconds; 0 if it was not. What happens after an appraisal
+// was stopped is no part of it.
+func itemGoneAt(lineage *registry.Lineage, d *registrypb.Disposal, v registry.Version) int64 {
+	at := registry.ItemDestroyedAt(v.Record, v.Ordinal)
+	if at == 0 && movedTo(lineage, v) == "" {
+		at = v.Record.GetDestroyedAtMillis()
 	}
-	return v.Record.GetDestroyedAtMillis()
+
+	if d.GetStopped() != nil && at > d.GetStoppedAtMillis() {
+		return 0
+	}
+	return at
 }
 
 // itemViews shows the items of an appraisal. They have only their IDs for a caller who may not read their record, and once its list is gone.
-func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views []*nodepb.DisposedRecord, err error) {
+func (s *Service) itemViews(ctx context.Context, d *registrypb.Disposal) (views []*nodepb.DisposedRecord, err error) {
 	var rec *registrypb.Record
 	var items keptItems
 	lineage := s.ledger.State().Lineage()
-	for _, x := range a.GetItems() {
+	for _, x := range d.GetAppraisal().GetItems() {
 		if rec == nil || rec.GetSeq() != x.GetSeq() {
 			if rec, err = s.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
 				return nil, err
@@ -299,7 +305,7 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 				UnverifiedImport: unverified}
 			if x.GetKeepUntilMillis() == 0 {
 				appraised := registry.Version{Record: rec, Ordinal: id.Ordinal}
-				v.DestroyedAtMillis, v.MovedTo = itemGoneAt(lineage, appraised), movedTo(lineage, appraised)
+				v.DestroyedAtMillis, v.MovedTo = itemGoneAt(lineage, d, appraised), movedTo(lineage, appraised)
 			}
 			if id.Ordinal <= len(items) {
 				it := &items[ordinal-1]

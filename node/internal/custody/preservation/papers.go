@@ -55,7 +55,7 @@ func (s *Service) keepForPapers(ctx context.Context, a *registrypb.Appraisal, hi
 		return err
 	}
 	group, errGroup := json.Marshal(report.Group)
-	items, errItems := s.itemViews(ctx, a)
+	items, errItems := s.itemViews(ctx, &registrypb.Disposal{Appraisal: a})
 	all, err := s.appraisedRecords(a)
 	hidden.Fields[hiddenGroup] = string(group)
 	room := maxRowsBytes - len(group)
