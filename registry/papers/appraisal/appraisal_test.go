@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -127,6 +128,30 @@ func TestCertificateSaysWhatIsLeft(t *testing.T) {
 	}
 	if err := Render(&bytes.Buffer{}, papers(t), "fr", PaperReport); !errors.Is(err, ErrLanguage) {
 		t.Errorf("French: %v; want ErrLanguage", err)
+	}
+}
+
+func TestTheListHasRoomForTitlesAndKeepsItsSealsTogether(t *testing.T) {
+	var b bytes.Buffer
+	if err := Render(&b, papers(t), "zh-CN", PaperList); err != nil {
+		t.Fatal(err)
+	}
+	page := b.String()
+
+	// The title gets what the other columns leave of an A4 page, and a character takes 0.875 rem.
+	left := 43.0
+	for _, col := range regexp.MustCompile(`<col( class="(\w+)")?>`).FindAllStringSubmatch(page[strings.LastIndex(page, "<colgroup>"):], -1) {
+		if width := regexp.MustCompile(`\n\.` + col[2] + ` \{ width: ([0-9.]+)rem`).FindStringSubmatch(page); width != nil {
+			rem, _ := strconv.ParseFloat(width[1], 64)
+			left -= rem
+		}
+	}
+	if unsized := strings.Count(page[strings.LastIndex(page, "<colgroup>"):], "<col>"); left/float64(unsized)/0.875 < 12 {
+		t.Errorf("%d columns share %.1f rem; want 12 characters for the title", unsized, left)
+	}
+
+	if !strings.Contains(page, `class="sign seals"`) || !strings.Contains(page, ".seals { break-inside: avoid; break-before: avoid; }") {
+		t.Error("a page may end among the seals, or just before them")
 	}
 }
 
