@@ -21,6 +21,11 @@ func matchingQuestions(v *visit, q questionnaire) []question {
 	return q.Matching(v.value("text"), v.l.lang, v.value("answered") != "")
 }
 
+// clearedTogether leaves out the questions about files that are known as classified, which need an answer of their own.
+func clearedTogether(all []question) []question {
+	return slices.DeleteFunc(slices.Clone(all), func(x question) bool { return x.Classified() != "" })
+}
+
 func (c *console) questionnaire(v *visit) (questionnaire, error) {
 	s, err := c.declared(v, true)
 	if err != nil {
@@ -41,13 +46,13 @@ type questionsPage struct {
 	Problem                string
 	Ticked                 []string
 	Rows                   []question
-	Matching               int
+	Matching               int // that one answer can clear
 	Offset, Previous, Next int // Next is 0 on the last page
 }
 
 func newQuestionsPage(v *visit, q questionnaire, problem formProblem) questionsPage {
 	rows := matchingQuestions(v, q)
-	p := questionsPage{questionnaire: q, Matching: len(rows), Offset: min(int(v.count("from")), len(rows))}
+	p := questionsPage{questionnaire: q, Matching: len(clearedTogether(rows)), Offset: min(int(v.count("from")), len(rows))}
 	if p.Problem = problem.At("finding"); p.Problem != "" {
 		p.Ticked, p.LastReason = v.r.Form["finding"], v.value("reason")
 	}
@@ -82,7 +87,7 @@ func chosenAnswer(v *visit, q questionnaire) (*nodepb.ConfirmRequest, error) {
 			return nil, invalid("%w", message.New("input.inspected_again"))
 		}
 		req.Result, req.Findings = "pass", nil
-		for _, x := range matchingQuestions(v, q) {
+		for _, x := range clearedTogether(matchingQuestions(v, q)) {
 			req.Findings = append(req.Findings, x.ID)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,5 +52,20 @@ func TestAnAnswerIsToTheQuestionsThatWereShown(t *testing.T) {
 		if req, err := chosenAnswer(v, thousands()); len(req.GetFindings()) != want || req.GetItem() != "" || (err != nil) != (want == 0) {
 			t.Errorf("%s answers %d: %v; want %d", query, len(req.GetFindings()), err, want)
 		}
+	}
+}
+
+func TestOneButtonDoesNotClearAClassifiedFile(t *testing.T) {
+	q := thousands()
+	q.All[1].Code, q.All[1].Params = "secrecy_named", map[string]string{"item": "330000-2027-000001-5-0002"}
+
+	v, w := visitWith(url.Values{"result": {"pass-all"}, "inspected": {"1"}})
+	if req, err := chosenAnswer(v, q); err != nil || len(req.GetFindings()) != 2998 || slices.Contains(req.GetFindings(), q.All[1].ID) {
+		t.Errorf("it answers %d: %v; want all open ones but the classified file", len(req.GetFindings()), err)
+	}
+
+	(&console{me: &nodepb.MeReply{Role: "registrar"}}).render(v, 200, "questions", newQuestionsPage(v, q, formProblem{}))
+	if page := w.Body.String(); !strings.Contains(page, "Clear all 2998") || strings.Count(page, "an answer of its own") != 1 {
+		t.Errorf("the page does not set it apart:\n%s", page)
 	}
 }

@@ -150,7 +150,7 @@ type Exclusion struct {
 	Digests       []byte                 `protobuf:"bytes,3,opt,name=digests,proto3" json:"digests,omitempty"`                    // 16 bytes each, keyed: of its archival code and its files. The state keeps them as keys only
 	Record        uint64                 `protobuf:"varint,4,opt,name=record,proto3" json:"record,omitempty"`                     // position of the record, with PURGED
 	Complete      bool                   `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"`                 // with PURGED: this and the earlier ones of the record cover all its items
-	File          uint32                 `protobuf:"varint,6,opt,name=file,proto3" json:"file,omitempty"`                         // with FILE_QUESTION: which of its files has the mark, from 1 in the order of their paths
+	File          uint32                 `protobuf:"varint,6,opt,name=file,proto3" json:"file,omitempty"`                         // with FILE_QUESTION: which of its files has the mark, from 1 in the order of their paths; with PURGED: the ordinal of its one item, if any
 	Page          uint32                 `protobuf:"varint,7,opt,name=page,proto3" json:"page,omitempty"`                         // and which page of it, from 1; 0 = not known
 	AtMillis      int64                  `protobuf:"varint,8,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"` // set by the registry
 	unknownFields protoimpl.UnknownFields

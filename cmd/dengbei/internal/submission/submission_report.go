@@ -68,7 +68,8 @@ not take. Your name, role and reason become part of the report, and the report o
 before a submission can be accepted. Nobody confirms what he handed in himself.
 
 Naming a secrecy item (X-1, X-2) answers all its questions. --finding answers single ones, which "dengbei submission report --questions"
-lists. pass clears them; fail refuses the submission and deletes its files at once.`,
+lists. pass clears them; fail refuses the submission and deletes its files at once. A file that is known as classified
+is cleared only with --finding, and apart from other questions.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("finding") {
 				return cobra.ExactArgs(1)(cmd, args)

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -27,10 +28,10 @@ type deliveredFile struct {
 	matches []Match
 }
 
-// InDelivery returns the files of a unit's delivery that were purged, refused or confirmed as classified. Codes are not compared, since
+// InDelivery returns the files of a unit's delivery that were blocked, purged, refused or confirmed as classified. Codes are not compared, since
 // many units number their records from 1.
 func (s *Service) InDelivery(ctx context.Context, sub *intake.Submission, open Opener) (found []fournature.KeptOutFile, _ error) {
-	if err := s.noteRefusals(ctx); err != nil {
+	if _, err := s.Revision(ctx); err != nil {
 		return nil, err
 	}
 	v, err := s.View()
@@ -73,21 +74,41 @@ func (s *Service) InDelivery(ctx context.Context, sub *intake.Submission, open O
 
 		gravest := holding[0].Exclusions[decided]
 		f.Refused = IsRefusal(gravest)
-		if f.Purged, f.Date, err = s.Decision(gravest); err != nil {
+		why, err := s.Decision(gravest)
+		if err != nil {
 			return nil, err
 		}
+		f.Purged, f.Item, f.Blocked, f.Date = why.Record, why.Item, why.Blocked, why.Date
 		found = append(found, f.KeptOutFile)
 	}
 	return found, nil
 }
 
-// Decision returns the number of an exclusion's purged record, if it has one, and the date of the decision.
-func (s *Service) Decision(x *registrypb.Exclusion) (number, date string, _ error) {
+// Decision is what an exclusion comes from.
+type Decision struct {
+	Date    string
+	Record  string // number of the blocked or purged record, if there is one
+	Item    string // ID of its item, if that was named as classified
+	Blocked bool   // the record is not purged yet
+}
+
+// Decision returns that of an exclusion.
+func (s *Service) Decision(x *registrypb.Exclusion) (Decision, error) {
 	if x.GetReason() != registrypb.Exclusion_PURGED {
-		return "", DateOf(x.GetAtMillis()), nil
+		return Decision{Date: DateOf(x.GetAtMillis())}, nil
 	}
-	rec, err := s.c.Ledger.State().RecordBySeq(x.GetRecord())
-	return rec.GetNumber(), DateOf(cmp.Or(rec.GetPurgedAtMillis(), x.GetAtMillis())), err
+	rec, errRecord := s.c.Ledger.State().RecordBySeq(x.GetRecord())
+	p, errPurge := s.c.Ledger.State().Purge(x.GetRecord())
+	if err := errors.Join(errRecord, errPurge); err != nil {
+		return Decision{}, err
+	}
+
+	purgedAt := rec.GetPurgedAtMillis()
+	d := Decision{Date: DateOf(cmp.Or(purgedAt, p.GetBlockedAtMillis())), Record: rec.GetNumber(), Blocked: purgedAt == 0}
+	if slices.Contains(p.GetClassified(), x.GetFile()) {
+		d.Item = item.ID{Record: d.Record, Ordinal: int(x.GetFile())}.String()
+	}
+	return d, nil
 }
 
 // DateOf returns the day of a decision.

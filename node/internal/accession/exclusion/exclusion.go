@@ -4,6 +4,7 @@ package exclusion
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -47,6 +48,7 @@ type Service struct {
 	c Config
 
 	refusals refusals
+	blocks   blocks
 	revision atomic.Uint64
 
 	catchingUp sync.Mutex // guards the rest
@@ -188,7 +190,7 @@ func (s *Service) Exclude(ctx context.Context, items ...Item) error {
 type View struct {
 	s       *Service
 	keys    []key
-	refused []*entry // that the registry lacks
+	pending []*entry // of refusals and blocks, which the registry lacks
 
 	// MissingKeys counts those that the centre lacks, as before it has taken over a closed centre. Their exclusions cannot be found.
 	MissingKeys int
@@ -196,7 +198,8 @@ type View struct {
 
 // View returns one for a plan, a record or a delivery.
 func (s *Service) View() (*View, error) {
-	v := &View{s: s, refused: s.refusals.pending()} // first, or one that is registered meanwhile would be missed
+	// These come first, or one that is registered meanwhile would be missed.
+	v := &View{s: s, pending: append(s.refusals.pending(), s.blocks.inForce(s.c.Ledger.State())...)}
 	names, err := s.c.Ledger.State().ExclusionKeys(s.c.Centre)
 	if err != nil || len(names) == 0 {
 		return v, err
@@ -218,7 +221,7 @@ func (s *Service) View() (*View, error) {
 	return v, nil
 }
 
-func (v *View) isEmpty() bool { return len(v.keys)+len(v.refused) == 0 }
+func (v *View) isEmpty() bool { return len(v.keys)+len(v.pending) == 0 }
 
 // registered returns the exclusion of an entry, or nil.
 func (v *View) registered(e *entry) (*registrypb.Exclusion, error) {
@@ -240,7 +243,7 @@ func (v *View) Has(item importplan.Key, reason registrypb.Exclusion_Reason) (boo
 // maxWithTag bounds the exclusions that are read for one tag: a blank page may be in thousands.
 const maxWithTag = 16
 
-func (v *View) with(t Tag) (found []*registrypb.Exclusion, _ error) {
+func (v *View) registeredWith(t Tag) (found []*registrypb.Exclusion, _ error) {
 	for _, k := range v.keys {
 		some, err := v.s.c.Ledger.State().ExclusionsWith(v.s.c.Centre, k.digest(t), maxWithTag)
 		if err != nil {
@@ -248,8 +251,18 @@ func (v *View) with(t Tag) (found []*registrypb.Exclusion, _ error) {
 		}
 		found = append(found, some...)
 	}
+	return found, nil
+}
 
-	for _, e := range v.refused {
+// with returns the exclusions that hold a tag back.
+func (v *View) with(t Tag) ([]*registrypb.Exclusion, error) {
+	found, err := v.registeredWith(t)
+	if err != nil {
+		return nil, err
+	}
+	found = slices.DeleteFunc(found, v.s.isHarmless)
+
+	for _, e := range v.pending {
 		if _, has := slices.BinarySearch(e.tags, t); has {
 			found = append(found, e.note)
 		}
@@ -268,11 +281,14 @@ func (v *View) OfItem(item importplan.Key, code string) ([]*registrypb.Exclusion
 	return Distinct(append(found, byCode...)), err
 }
 
-// Distinct removes repeated exclusions, and puts the gravest reasons first.
+// Distinct removes repeated exclusions, and puts the gravest reasons first. That of an item precedes that of its record.
 func Distinct(all []*registrypb.Exclusion) []*registrypb.Exclusion {
 	order := func(a, b *registrypb.Exclusion) int {
 		if a.GetReason() != b.GetReason() {
 			return int(a.GetReason() - b.GetReason())
+		}
+		if isOfOneItem(a) != isOfOneItem(b) {
+			return cmp.Compare(b.GetFile(), a.GetFile())
 		}
 		return bytes.Compare(a.GetId(), b.GetId())
 	}

@@ -24,6 +24,12 @@ func purgeEntry(seq uint64) *entry {
 	return &entry{subject: fmt.Sprint("record ", seq), note: &registrypb.Exclusion{Reason: registrypb.Exclusion_PURGED, Record: seq}}
 }
 
+func itemEntry(seq uint64, ordinal uint32) *entry {
+	e := purgeEntry(seq)
+	e.subject, e.note.File = fmt.Sprint(e.subject, " item ", ordinal), ordinal
+	return e
+}
+
 // Covers reports whether all items of a purged record are recognised. If not, only the group of an imported one is known.
 func (v *View) Covers(rec *registrypb.Record) (bool, error) {
 	x, err := v.registered(purgeEntry(rec.GetSeq()))
@@ -32,20 +38,21 @@ func (v *View) Covers(rec *registrypb.Record) (bool, error) {
 
 // PurgedWith returns the positions of the purged records that had the code or the first file of an item.
 func (v *View) PurgedWith(it *item.Item) (seqs []uint64, _ error) {
+	registered := &View{s: v.s, keys: v.keys} // a record that is only blocked still has its items
 	key, _ := importplan.Identify(it)
-	all, err := v.OfItem(key, it.Code)
+	all, err := registered.OfItem(key, it.Code)
 	if err != nil {
 		return nil, err
 	}
 
 	if len(it.Files) > 0 {
 		sum, _ := digest.Parse(it.Files[0].SHA256) // without one it matches nothing
-		matches, _, err := v.matches([]digest.Digest{sum})
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range matches {
-			all = append(all, m.Exclusions...)
+		for _, t := range fileTags([]digest.Digest{sum}) {
+			byFile, err := v.registeredWith(t)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, byFile...)
 		}
 	}
 
@@ -57,10 +64,14 @@ func (v *View) PurgedWith(it *item.Item) (seqs []uint64, _ error) {
 	return seqs, nil
 }
 
-// ExcludeRecord registers the codes and files of a blocked record before its purge makes them unreadable.
-func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record) error {
+// ExcludeRecord registers the codes and files of a blocked record before its purge makes them unreadable. harmless are the ordinals of
+// items that go with it, although nothing is known against them.
+func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge, harmless []uint32) error {
 	v, err := s.View()
 	if err != nil {
+		return err
+	}
+	if err := v.excludeItems(ctx, rec, slices.Concat(p.GetClassified(), harmless)); err != nil {
 		return err
 	}
 	if covered, err := v.Covers(rec); covered || err != nil {
@@ -72,11 +83,11 @@ func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record) err
 	stored, err := s.storedTags(ctx, rec)
 	switch {
 	case err == nil:
-		if e.tags, err = s.withoutSpared(ctx, rec, slices.Concat(stored, imported), imported); err != nil {
+		if e.tags, err = s.withoutSpared(ctx, rec, slices.Concat(stored, imported), imported, harmless); err != nil {
 			return err
 		}
 		e.note.Complete = true
-	case storage.NotDestroyed(rec) != nil || errors.Is(filestore.Unreadable(err), rpc.ErrLost):
+	case isGone(rec, err):
 		e.tags, e.note.Complete = imported, len(imported) > 0
 		if err := s.addCatalogued(ctx, e); err != nil {
 			return err
@@ -85,6 +96,29 @@ func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record) err
 		return err
 	}
 	return s.register(ctx, e)
+}
+
+// excludeItems registers the files of those of some items that have no exclusion of their own yet.
+func (v *View) excludeItems(ctx context.Context, rec *registrypb.Record, ordinals []uint32) error {
+	var missing []uint32
+	for _, ordinal := range ordinals {
+		if x, err := v.registered(itemEntry(rec.GetSeq(), ordinal)); err != nil {
+			return err
+		} else if x == nil {
+			missing = append(missing, ordinal)
+		}
+	}
+
+	entries, err := v.s.itemEntries(ctx, rec, missing, true)
+	if err != nil && !isGone(rec, err) { // else the exclusion of the record has what is known of them
+		return err
+	}
+	return v.s.register(ctx, entries...)
+}
+
+// isGone reports whether reading a record has failed for good.
+func isGone(rec *registrypb.Record, err error) bool {
+	return storage.NotDestroyed(rec) != nil || itemlist.IsGone(err) || errors.Is(filestore.Unreadable(err), rpc.ErrLost)
 }
 
 func (s *Service) storedTags(ctx context.Context, rec *registrypb.Record) ([]Tag, error) {
@@ -143,6 +177,7 @@ func (s *Service) Job() job.Job {
 }
 
 // CatchUp registers what only this node's files know: the items of purges that left no exclusion, and the files of refused deliveries.
+// It also reads the records that were blocked since.
 func (s *Service) CatchUp(ctx context.Context) error {
 	s.catchingUp.Lock()
 	defer s.catchingUp.Unlock()
@@ -154,7 +189,7 @@ func (s *Service) CatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(v.addEarlierPurges(ctx), s.registerRefusals(ctx))
+	return errors.Join(v.addEarlierPurges(ctx), s.registerRefusals(ctx), s.noteBlocks(ctx, true))
 }
 
 func (v *View) addEarlierPurges(ctx context.Context) error {

@@ -44,9 +44,9 @@ func (r *refusals) remove(e *entry) {
 // IsRefusal reports the exclusion of files that an officer has refused, but not as classified.
 func IsRefusal(x *registrypb.Exclusion) bool { return x.GetReason() == registrypb.Exclusion_REFUSED }
 
-// Revision changes when content is purged, refused or confirmed as classified. A later [Service.View] has all that it counts.
+// Revision changes when content is blocked, purged, refused or confirmed as classified. A later [Service.View] has all that it counts.
 func (s *Service) Revision(ctx context.Context) (uint64, error) {
-	err := s.noteRefusals(ctx)
+	err := errors.Join(s.noteRefusals(ctx), s.noteBlocks(ctx, false))
 	return s.revision.Load(), err
 }
 

@@ -127,14 +127,17 @@ func (s *Service) sharing(ctx context.Context, m Match) (*sharedFile, error) {
 // registeredWith counts, up to commonFrom, the items in force that have a file. What cannot be read is not counted, which holds more.
 func (s *Service) registeredWith(ctx context.Context, file digest.Digest, seqs []uint64) (count int, _ error) {
 	sum := file.Hex()
+	counted := map[string]bool{} // series, whose versions repeat the same items
 	for _, seq := range seqs {
 		rec, err := s.c.Ledger.State().RecordBySeq(seq)
 		if err != nil {
 			return 0, err
 		}
-		if count >= commonFrom || rec.GetEnded() != nil || rec.GetBlockedAtMillis() != 0 {
+		series := rec.GetRegistrant() + " " + rec.GetSeries()
+		if count >= commonFrom || rec.GetEnded() != nil || rec.GetBlockedAtMillis() != 0 || counted[series] {
 			continue
 		}
+		counted[series] = rec.GetSeries() != ""
 
 		paths := map[string]bool{} // the items that share a volume's document count as one
 		err = s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {

@@ -13,12 +13,12 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// withoutSpared takes out of a blocked record's tags those that only items have which stay in the holdings. imported has the tag that
-// was sealed for each of its items, if any was.
-func (s *Service) withoutSpared(ctx context.Context, rec *registrypb.Record, tags, imported []Tag) ([]Tag, error) {
+// withoutSpared takes out of a blocked record's tags those that only items have which stay in the holdings, and the files of the
+// harmless ones. imported has the tag that was sealed for each of its items, if any was.
+func (s *Service) withoutSpared(ctx context.Context, rec *registrypb.Record, tags, imported []Tag, harmless []uint32) ([]Tag, error) {
 	state := s.c.Ledger.State()
 	blocked, err := state.RecordBySeq(rec.GetSeq())
-	if err != nil || len(blocked.GetContinuedBy()) == 0 {
+	if err != nil || len(blocked.GetContinuedBy())+len(harmless) == 0 {
 		return tags, err
 	}
 
@@ -33,10 +33,11 @@ func (s *Service) withoutSpared(ctx context.Context, rec *registrypb.Record, tag
 				own[spared] = append(own[spared], TagOf(key))
 			}
 		}
-		for _, f := range c.Item.Files {
-			sum, _ := digest.Parse(f.SHA256) // the list was checked against its root
-			own[spared] = append(own[spared], tagOfDigest(sum))
-			files[spared] = append(files[spared], intake.File{Path: f.FullPath(), SizeBytes: f.SizeBytes, SHA256: sum})
+
+		isFree := spared || slices.Contains(harmless, uint32(c.ID.Ordinal))
+		for _, f := range filesOf(c.Item) {
+			own[isFree] = append(own[isFree], tagOfDigest(f.SHA256))
+			files[isFree] = append(files[isFree], f)
 		}
 		return err
 	})
@@ -46,14 +47,12 @@ func (s *Service) withoutSpared(ctx context.Context, rec *registrypb.Record, tag
 		return nil, err
 	}
 
-	bag, err := s.c.Repositories.OpenBag(ctx, rec)
+	membersOf, err := s.membersIn(ctx, rec)
 	if err != nil {
 		return nil, err
 	}
-	if _, open, err := itemlist.Submitted(ctx, bag); err == nil { // else the members of no file are among the tags
-		for _, spared := range []bool{true, false} {
-			own[spared] = append(own[spared], memberTags(ctx, files[spared], open)...)
-		}
+	for _, spared := range []bool{true, false} {
+		own[spared] = append(own[spared], membersOf(files[spared])...)
 	}
 
 	isFree := map[Tag]bool{}
@@ -63,4 +62,25 @@ func (s *Service) withoutSpared(ctx context.Context, rec *registrypb.Record, tag
 		}
 	}
 	return slices.DeleteFunc(tags, func(tag Tag) bool { return isFree[tag] }), ctx.Err()
+}
+
+func filesOf(it *item.Item) (files []intake.File) {
+	for _, f := range it.Files {
+		sum, _ := digest.Parse(f.SHA256) // the list was checked against its root
+		files = append(files, intake.File{Path: f.FullPath(), SizeBytes: f.SizeBytes, SHA256: sum})
+	}
+	return files
+}
+
+// membersIn returns a function that gives the tags of the members of some files of a record, as far as these can be read.
+func (s *Service) membersIn(ctx context.Context, rec *registrypb.Record) (func([]intake.File) []Tag, error) {
+	bag, err := s.c.Repositories.OpenBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	_, open, err := itemlist.Submitted(ctx, bag)
+	if err != nil { // a purge does not wait for that
+		return func([]intake.File) []Tag { return nil }, nil
+	}
+	return func(files []intake.File) []Tag { return memberTags(ctx, files, open) }, nil
 }

@@ -42,7 +42,8 @@ func idOf(x *registrypb.Exclusion) string { return hex.EncodeToString(x.GetId())
 
 // problemOf says why an exclusion keeps an item out. byFile is set if it has one of the item's files, and not its code.
 func (s *Service) problemOf(x *registrypb.Exclusion, byFile bool) (*nodepb.ImportProblem, error) {
-	number, date, err := s.c.Exclusions.Decision(x)
+	decision, err := s.c.Exclusions.Decision(x)
+	number, date := decision.Record, decision.Date
 
 	var kind string
 	var why *message.Message
@@ -53,6 +54,10 @@ func (s *Service) problemOf(x *registrypb.Exclusion, byFile bool) (*nodepb.Impor
 		kind, why = importplan.KindQuestion, message.New("imports.asked_file", "date", date)
 	case exclusion.IsQuestion(x):
 		kind, why = importplan.KindQuestion, message.New("imports.asked", "date", date)
+	case decision.Item != "":
+		kind, why = importplan.KindAfterDeletion, message.New("imports.named_file", "item", decision.Item, "date", date)
+	case decision.Blocked && byFile:
+		kind, why = importplan.KindAfterDeletion, message.New("imports.blocked_file", "record", number, "date", date)
 	case purged && byFile:
 		kind, why = importplan.KindAfterDeletion, message.New("imports.purged_file", "record", number, "date", date)
 	case purged:

@@ -57,6 +57,11 @@ func (d *Pipeline) confirm(id digest.Digest, req *nodepb.ConfirmRequest, officer
 	if req.GetOnlyRoutine() && !slices.ContainsFunc(report.Items, routine) {
 		return message.New("decision.not_routine").Wrap(rpc.ErrState)
 	}
+	if verdict == fournature.Pass {
+		if err := checkOwnAnswer(report, req); err != nil {
+			return err
+		}
+	}
 	word := fournature.Confirmation{
 		Result: verdict, Officer: officer.String(), Role: deskOf(officer), Reason: req.GetReason(), At: time.Now().UTC(),
 	}

@@ -8,13 +8,14 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 
-// keptOut returns the files of a unit's delivery that the centre has purged, refused or confirmed as classified. An import compares its own.
+// keptOut returns the files of a unit's delivery that the centre has blocked, purged, refused or confirmed as classified. An import compares its own.
 func (d *Pipeline) keptOut(ctx context.Context, id digest.Digest, sub *intake.Submission) ([]fournature.KeptOutFile, error) {
 	if d.exclusions == nil || recordinfo.IsImport(sub.Batch) || recordinfo.IsOwnConversion(sub) || recordinfo.IsRemainder(sub.Batch) {
 		return nil, nil
@@ -49,6 +50,31 @@ func (d *Pipeline) checkKeptOut(ctx context.Context, a *acceptance) error {
 		if f.Refused && !a.wasTold(named) || !f.Refused && !asked[fournature.KeptOutFile{Record: f.Record, Path: f.Path}] {
 			return d.outdated(a.id, message.New("decision.kept_out_since"))
 		}
+	}
+	return nil
+}
+
+// checkOwnAnswer refuses to clear a file that is known as classified with a whole check, or together with a question about anything else.
+func checkOwnAnswer(report *fournature.Report, req *nodepb.ConfirmRequest) error {
+	chosen := map[string]bool{}
+	for _, id := range req.GetFindings() {
+		chosen[id] = true
+	}
+
+	var known *fournature.Question
+	decisions := map[string]bool{}
+	for _, q := range report.Questions() {
+		withCheck := q.Item == req.GetItem() && q.Answer == nil
+		if !withCheck && !chosen[q.ID] {
+			continue
+		}
+		if decisions[q.Classified()] = true; q.Classified() != "" {
+			known = &q
+		}
+	}
+
+	if known != nil && (req.GetItem() != "" || len(decisions) > 1) {
+		return message.New("decision.own_answer", "path", known.Path, "id", known.ID).Wrap(rpc.ErrState)
 	}
 	return nil
 }

@@ -363,7 +363,10 @@ func mayAmend(state *registry.State, sub *intake.Submission, id digest.Digest, b
 		if _, err := state.Outcome(sub.Authority, id.Bytes()); !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
-		if _, err := state.MayAmend(by, sub.Records[i].Amends); err != nil {
+		if old, err := state.MayAmend(by, sub.Records[i].Amends); err != nil {
+			if old.GetPurgedAtMillis() != 0 {
+				err = message.New("amendment.of_purged").Wrap(err)
+			}
 			return fmt.Errorf("record %d amends %s: %w", i, sub.Records[i].Amends, err)
 		}
 	}

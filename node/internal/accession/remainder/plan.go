@@ -156,3 +156,26 @@ func (s *Service) neighbours(ctx context.Context, rec *registrypb.Record, p *reg
 	}
 	return movable, inseparable, nil
 }
+
+// Harmless returns the items that a purge has given up only because they could not move. One with a secrecy mark is not among them, nor a
+// volume, whose list of contents may name the classified item.
+func (s *Service) Harmless(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge) (ordinals []uint32) {
+	if !registry.KeepsWork(p) || len(p.GetGivenUp()) == 0 {
+		return nil
+	}
+	marked, err := s.c.Search.Withheld(ctx, rec)
+	if err != nil { // what cannot be read is not known to be harmless
+		return nil
+	}
+
+	_ = s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error { // likewise
+		ordinal := uint32(c.ID.Ordinal)
+		_, isGivenUp := slices.BinarySearch(p.GetGivenUp(), ordinal)
+		isSuspect := slices.Contains(p.GetClassified(), ordinal) || marked.Has(c.ID.Ordinal)
+		if isGivenUp && !isSuspect && !rowOf(c.Stated()).Fields().IsVolume {
+			ordinals = append(ordinals, ordinal)
+		}
+		return nil
+	})
+	return ordinals
+}

@@ -142,7 +142,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 	} else if recovering {
 		return fmt.Errorf("%w for the recovery of this centre", errWaits)
 	}
-	if err := s.c.Exclusions.ExcludeRecord(ctx, rec); err != nil {
+	if err := s.c.Exclusions.ExcludeRecord(ctx, rec, p, s.c.Remainders.Harmless(ctx, rec, p)); err != nil {
 		return err
 	}
 	all, err := s.repositoriesOf(rec)
