@@ -35,6 +35,8 @@ type report struct {
 	Figures   recordinfo.Figures
 	Authority string // of the record; a successor may sign this copy
 
+	BlockedBy, ApprovedBy, UnblockedBy string // see [Service.officer]
+
 	RemainderBlocked bool     // for items that were named later
 	Redrawn          []string // IDs of the items that have moved with new files
 
@@ -81,6 +83,17 @@ func redrawnItems(rec *registrypb.Record, remainders []*registrypb.Record) []str
 	return idsOf(rec, ordinals)
 }
 
+// sealedOfficerName is the sealed field of a block or a decision with the full name that its officer had then. Release 0.6 has sealed none.
+const sealedOfficerName = "officer_name"
+
+// officer names the one who has taken a step, with the account that the audit log has.
+func (s *Service) officer(sealed []byte, account string) string {
+	if name := s.field(sealed, sealedOfficerName); name != "" {
+		return name + " (" + account + ")"
+	}
+	return account
+}
+
 // Report implements [nodepb.PurgesServer].
 func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb.PurgeReport, error) {
 	texts, err := page.Load(localeFiles, req.GetLang())
@@ -98,6 +111,9 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	state := s.c.Ledger.State()
 	r := &report{Catalogue: texts, Purge: v, divisions: state.Divisions()}
 	r.Figures = s.c.Records.KeptFigures(rec.GetSeq())
+	r.BlockedBy = s.officer(p.GetBlock().GetSealed(), v.GetBlockedBy())
+	r.ApprovedBy = s.officer(p.GetApproval().GetSealed(), v.GetApprovedBy())
+	r.UnblockedBy = s.officer(p.GetUnblocking().GetSealed(), v.GetUnblockedBy())
 	lineage := state.Lineage()
 	if r.RemainderBlocked = slices.ContainsFunc(lineage.Remainders(rec), registry.Blocked); lineage.Err() != nil {
 		return nil, lineage.Err()
@@ -111,6 +127,13 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 			r.Later = append(r.Later, page.Event{At: call.TimeOf(c.GetErasedAtMillis()), Kind: "confirmed", Subject: c.GetCentre()})
 		} else {
 			r.Centres = append(r.Centres, c)
+		}
+	}
+	for _, x := range v.GetSharing() {
+		if other, err := state.RecordByNumber(x.GetNumber()); err != nil {
+			return nil, err
+		} else if at := other.GetPurgedAtMillis(); at != 0 {
+			r.Later = append(r.Later, page.Event{At: call.TimeOf(at), Kind: "also_purged", Subject: x.GetNumber()})
 		}
 	}
 	var html bytes.Buffer

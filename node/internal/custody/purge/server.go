@@ -156,6 +156,7 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 	}
 	hidden.Fields[recordinfo.SealedFigures] = string(figures)
 	hidden.Fields[keyring.HiddenEnteredAt] = fmt.Sprint(s.c.Ledger.Now().UnixMilli())
+	hidden.Fields[sealedOfficerName] = s.c.Records.OfficerName(ctx)
 	if forItems {
 		hidden.Fields[sealedForItems] = "true"
 	}
@@ -262,6 +263,9 @@ func (s *Service) decision(p *registrypb.Purge, by, reason string) (*registrypb.
 		return nil, fmt.Errorf("the block cannot be read with this centre's keys: %w: %w", rpc.ErrState, err)
 	}
 	hidden.Fields = map[string]string{keyring.HiddenDecidedBy: by, keyring.HiddenReason: reason}
+	if account, centre, _ := strings.Cut(by, "@"); centre == s.c.Node.Centre {
+		hidden.Fields[sealedOfficerName] = s.c.Records.AccountName(account)
+	}
 	c := &registrypb.DecidePurge{Authority: s.c.Node.Centre, Seq: b.GetSeq(), Id: b.GetId()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
 		return nil, err

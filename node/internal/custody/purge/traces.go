@@ -125,16 +125,21 @@ func (s *Service) addLinked(ctx context.Context, x *sharing, rec *registrypb.Rec
 		add(linkFiles, other)
 	}
 	hidden, _ := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()) // without its key the link is not known
-	x.add(linkConversion, hidden.Fields[keyring.SealedConverts])
+	addNumber := func(link, number string) {
+		if other, _ := state.RecordByNumber(number); other == nil || registry.StateOf(other) != life.Destroyed { // in doubt it is listed
+			x.add(link, number)
+		}
+	}
+	addNumber(linkConversion, hidden.Fields[keyring.SealedConverts])
 	conversions, _, err := s.c.Catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), Limit: maxSharing})
 	if err != nil {
 		return err
 	}
 	for _, row := range conversions {
-		x.add(linkConversion, row.Number)
+		addNumber(linkConversion, row.Number)
 	}
-	x.add(linkAmendment, rec.GetContent().GetAmendment().GetNumber())
-	x.add(linkAmendment, rec.GetEnded().GetSuccessor())
+	addNumber(linkAmendment, rec.GetContent().GetAmendment().GetNumber())
+	addNumber(linkAmendment, rec.GetEnded().GetSuccessor())
 	if rec.GetSeries() != "" { // versions share pieces of files; the nearest do most
 		const around = 100
 		versions, err := state.Versions(rec.GetRegistrant(), rec.GetSeries(), rec.GetVersion()-min(rec.GetVersion(), around), 2*around)
