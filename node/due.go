@@ -68,7 +68,8 @@ func (n *Node) unitReminders(ctx context.Context, now time.Time) []*nodepb.DueIt
 	for _, i := range items {
 		call.Remind(i, message.New("due.registrant"))
 	}
-	return slices.Concat(n.orFailure(sv.Matters.DueNotices(ctx)), n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Transfers.DueSteps(ctx)),
+	return slices.Concat(n.orFailure(sv.Purge.DueOfUnit(unit, now)), n.orFailure(sv.Preservation.DueOfUnit(unit, now)),
+		n.orFailure(sv.Matters.DueNotices(ctx)), n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Transfers.DueSteps(ctx)),
 		n.orFailure(sv.Preservation.DueSuspects(ctx)), items, n.orFailure(sv.Units.DueOfUnit(ctx, unit, now)),
 		n.orFailure(sv.Retrieval.DueApproved(ctx, now)), n.orFailure(sv.Records.DueCertificates(ctx, now)))
 }

@@ -56,6 +56,18 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("correction", registrars)
 			o.waits("own_correction", "unit", id.Hex(), "社保办件")
 		},
+		"blocked purged destroyed": func(t *testing.T, o *office) {
+			all := o.Expired(t, "一", "二")
+			o.Certify(t)
+			o.Catalogued(t)
+			block := o.Block(t, all[0].GetNumber())
+			o.waits("blocked", "unit", all[0].GetNumber(), "保密工作机构")
+			o.FinishPurge(t, block)
+			o.waits("blocked", "")
+			o.waits("purged", "unit", all[0].GetNumber(), "不得再次移交")
+			o.Destroyed(t, all[1])
+			o.waits("destroyed", "unit", all[1].GetNumber())
+		},
 		"later_decisions": func(t *testing.T, o *office) {
 			o.Jump(t, "330100", true)
 			o.waits("later_decisions", staff, "/members/later-decisions")

@@ -90,6 +90,9 @@ func Kinds() map[string]Kind {
 
 		"signature":       {"", "units/sign", "", "", 0},
 		"certificate":     {"", "records", "records/{}/certificate", "", InBatches | MereNotice},
+		"blocked":         {"", "records/{}", "", "", Explained | MereNotice},
+		"purged":          {"", "records/{}", "", "", Explained | MereNotice},
+		"destroyed":       {"", "records", "", "", Explained | MereNotice},
 		"own_correction":  {"", "submissions?state=returned", delivery, "", InBatches},
 		"own_parts":       {"", "submissions?state=announced", delivery, "", InBatches},
 		"own_delivery":    {"", "hand-in", "", "", Explained},
