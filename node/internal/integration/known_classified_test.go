@@ -87,6 +87,21 @@ func TestAClassifiedFileNeedsAnAnswerOfItsOwn(t *testing.T) {
 	must(t, c.Pipeline.Decide(id, "accept", second, nil))
 }
 
+func TestAnAnswerDoesNotCoverAnItemThatWasNamedSince(t *testing.T) {
+	t.Parallel()
+	c, rec := newCorrectable(t, threeItems())
+	p := purging{c.Centre, t, rec}
+	must(t, p.block())
+	id := c.Received(t, "三号高地")
+	keptOutOf(t, c.Centre, id)
+	must(t, c.Pipeline.Confirm(id, "X-2", "pass", c.Officer("registrar"), "看不出涉密"), p.block(1))
+
+	wantErrors(t, []refusal{{"the acceptance", c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil), rpc.ErrState}})
+	if asked := keptOutOf(t, c.Centre, id); len(asked) != 1 || asked[0].Answer != nil || asked[0].Classified() != p.ids([]int{1})[0] {
+		t.Errorf("the questions are %+v; want an open one about the named item", asked)
+	}
+}
+
 func TestABlockHoldsWhatItCoversUntilItEnds(t *testing.T) {
 	t.Parallel()
 	files := threeItems()

@@ -43,11 +43,12 @@ func (d *Pipeline) checkKeptOut(ctx context.Context, a *acceptance) error {
 			return message.New("decision.kept_out_alone").Wrap(rpc.ErrState)
 		}
 		asked[fournature.KeptOutFile{Record: q.Record, Path: q.Path}] = true
+		asked[fournature.KeptOutFile{Record: q.Record, Path: q.Path, Item: q.Params["item"]}] = true // it may have been named since
 	}
 
 	for _, f := range files {
 		named := func(found fournature.Finding) bool { return found.Code == "content_refused" && found.Path == f.Path }
-		if f.Refused && !a.wasTold(named) || !f.Refused && !asked[fournature.KeptOutFile{Record: f.Record, Path: f.Path}] {
+		if f.Refused && !a.wasTold(named) || !f.Refused && !asked[fournature.KeptOutFile{Record: f.Record, Path: f.Path, Item: f.Item}] {
 			return d.outdated(a.id, message.New("decision.kept_out_since"))
 		}
 	}
