@@ -168,6 +168,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return first(s.admitCode(k.DecidePurge.GetAuthority()), admitSealed(k.DecidePurge.GetSealed()))
 	case *registrypb.Command_ConfirmPurge:
 		return s.admitCode(k.ConfirmPurge.GetCode())
+	case *registrypb.Command_PutRemainsSearch:
+		return first(s.admitCode(k.PutRemainsSearch.GetAuthority()), admitSealed(k.PutRemainsSearch.GetSealed()))
 	case *registrypb.Command_PutDrill:
 		return s.admitDrill(k.PutDrill)
 	case *registrypb.Command_RotateCa:

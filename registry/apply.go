@@ -221,6 +221,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.decidePurge(k.DecidePurge)
 	case *registrypb.Command_ConfirmPurge:
 		return t.confirmPurge(k.ConfirmPurge)
+	case *registrypb.Command_PutRemainsSearch:
+		return t.putRemainsSearch(k.PutRemainsSearch)
 	case *registrypb.Command_PutDrill:
 		return t.putDrill(k.PutDrill)
 	case *registrypb.Command_RotateCa:

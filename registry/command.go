@@ -205,6 +205,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.DecidePurge)
 	case *registrypb.Command_ConfirmPurge:
 		return unknownIn(k.ConfirmPurge)
+	case *registrypb.Command_PutRemainsSearch:
+		return unknownIn(k.PutRemainsSearch)
 	case *registrypb.Command_PutDrill:
 		return unknownIn(k.PutDrill)
 	case *registrypb.Command_RotateCa:

@@ -171,6 +171,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_BlockRecord{BlockRecord: k}
 	case *registrypb.DecidePurge:
 		c.Kind = &registrypb.Command_DecidePurge{DecidePurge: k}
+	case *registrypb.RemainsSearch:
+		c.Kind = &registrypb.Command_PutRemainsSearch{PutRemainsSearch: k}
 	case *registrypb.ConfirmPurge:
 		c.Kind = &registrypb.Command_ConfirmPurge{ConfirmPurge: k}
 	case *registrypb.HoldRecord:

@@ -36,6 +36,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesLinks(c) || usesRemainders(c) {
 		return linkLevel
 	}
+	if c.GetPutRemainsSearch() != nil {
+		return remainsSearchLevel
+	}
 	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read
 	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() {
 		return replacedRemovalLevel

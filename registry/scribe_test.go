@@ -96,6 +96,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	for _, c := range testDisposal(g.s, started+3, "old") {
 		add(entry(c))
 	}
+	add(entry(cmd(started+15, testRemainsSearch(g.t, g.s, 0, "clear"))))
 	for _, c := range testPurge(g.t, g.s, started+20, "old", 2) {
 		add(entry(c))
 	}

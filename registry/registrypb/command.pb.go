@@ -159,6 +159,7 @@ type Command struct {
 	//	*Command_KeepWork
 	//	*Command_FinishWork
 	//	*Command_LinkItems
+	//	*Command_PutRemainsSearch
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -962,6 +963,15 @@ func (x *Command) GetLinkItems() *LinkItems {
 	return nil
 }
 
+func (x *Command) GetPutRemainsSearch() *RemainsSearch {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutRemainsSearch); ok {
+			return x.PutRemainsSearch
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -1298,6 +1308,10 @@ type Command_LinkItems struct {
 	LinkItems *LinkItems `protobuf:"bytes,320,opt,name=link_items,json=linkItems,proto3,oneof"`
 }
 
+type Command_PutRemainsSearch struct {
+	PutRemainsSearch *RemainsSearch `protobuf:"bytes,370,opt,name=put_remains_search,json=putRemainsSearch,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -1463,6 +1477,8 @@ func (*Command_KeepWork) isCommand_Kind() {}
 func (*Command_FinishWork) isCommand_Kind() {}
 
 func (*Command_LinkItems) isCommand_Kind() {}
+
+func (*Command_PutRemainsSearch) isCommand_Kind() {}
 
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
@@ -7820,7 +7836,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x990\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xee0\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\"\n" +
 	"\fclock_millis\x18\xb7\x02 \x01(\x03R\vclockMillis\x12H\n" +
@@ -7922,7 +7938,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vfinish_work\x18\xa3\x02 \x01(\v2\x1f.dengbei.registry.v1.FinishWorkH\x00R\n" +
 	"finishWork\x12@\n" +
 	"\n" +
-	"link_items\x18\xc0\x02 \x01(\v2\x1e.dengbei.registry.v1.LinkItemsH\x00R\tlinkItemsB\x06\n" +
+	"link_items\x18\xc0\x02 \x01(\v2\x1e.dengbei.registry.v1.LinkItemsH\x00R\tlinkItems\x12S\n" +
+	"\x12put_remains_search\x18\xf2\x02 \x01(\v2\".dengbei.registry.v1.RemainsSearchH\x00R\x10putRemainsSearchB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xbb\x02\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -8683,21 +8700,22 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*KeepWork)(nil),            // 112: dengbei.registry.v1.KeepWork
 	(*FinishWork)(nil),          // 113: dengbei.registry.v1.FinishWork
 	(*LinkItems)(nil),           // 114: dengbei.registry.v1.LinkItems
-	(*Division)(nil),            // 115: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 116: dengbei.registry.v1.Browser
-	(*Predecessor)(nil),         // 117: dengbei.registry.v1.Predecessor
-	(*ItemLinks)(nil),           // 118: dengbei.registry.v1.ItemLinks
-	(*Lack)(nil),                // 119: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 120: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 121: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 122: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 123: dengbei.registry.v1.ItemVerdict
-	(*ItemLink)(nil),            // 124: dengbei.registry.v1.ItemLink
-	(*Corrections)(nil),         // 125: dengbei.registry.v1.Corrections
-	(OrderReason)(0),            // 126: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 127: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 128: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 129: dengbei.registry.v1.OrderTerms
+	(*RemainsSearch)(nil),       // 115: dengbei.registry.v1.RemainsSearch
+	(*Division)(nil),            // 116: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 117: dengbei.registry.v1.Browser
+	(*Predecessor)(nil),         // 118: dengbei.registry.v1.Predecessor
+	(*ItemLinks)(nil),           // 119: dengbei.registry.v1.ItemLinks
+	(*Lack)(nil),                // 120: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 121: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 122: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 123: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 124: dengbei.registry.v1.ItemVerdict
+	(*ItemLink)(nil),            // 125: dengbei.registry.v1.ItemLink
+	(*Corrections)(nil),         // 126: dengbei.registry.v1.Corrections
+	(OrderReason)(0),            // 127: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 128: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 129: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 130: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8784,72 +8802,73 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	112, // 81: dengbei.registry.v1.Command.keep_work:type_name -> dengbei.registry.v1.KeepWork
 	113, // 82: dengbei.registry.v1.Command.finish_work:type_name -> dengbei.registry.v1.FinishWork
 	114, // 83: dengbei.registry.v1.Command.link_items:type_name -> dengbei.registry.v1.LinkItems
-	3,   // 84: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	115, // 85: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 86: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 87: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 88: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	116, // 89: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 90: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 91: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	39,  // 92: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 93: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 94: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 95: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 96: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 97: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	30,  // 98: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 99: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 100: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	26,  // 101: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	117, // 102: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	118, // 103: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
-	24,  // 104: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 105: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	119, // 106: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	32,  // 107: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	120, // 108: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 109: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	121, // 110: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	30,  // 111: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	33,  // 112: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	121, // 113: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	34,  // 114: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	122, // 115: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	27,  // 116: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	26,  // 117: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	83,  // 118: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	123, // 119: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	117, // 120: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	124, // 121: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
-	124, // 122: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
-	124, // 123: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
-	121, // 124: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
-	39,  // 125: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 126: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 127: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 128: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 129: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 130: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 131: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 132: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 133: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 134: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 135: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 136: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
-	125, // 137: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
-	24,  // 138: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 139: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	126, // 140: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	127, // 141: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 142: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	128, // 143: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	129, // 144: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	145, // [145:145] is the sub-list for method output_type
-	145, // [145:145] is the sub-list for method input_type
-	145, // [145:145] is the sub-list for extension type_name
-	145, // [145:145] is the sub-list for extension extendee
-	0,   // [0:145] is the sub-list for field type_name
+	115, // 84: dengbei.registry.v1.Command.put_remains_search:type_name -> dengbei.registry.v1.RemainsSearch
+	3,   // 85: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	116, // 86: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 87: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 88: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 89: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	117, // 90: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 91: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 92: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	39,  // 93: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 94: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 95: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 96: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 97: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 98: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	30,  // 99: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 100: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 101: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 102: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	118, // 103: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	119, // 104: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
+	24,  // 105: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 106: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	120, // 107: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 108: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	121, // 109: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 110: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	122, // 111: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 112: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 113: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	122, // 114: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 115: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	123, // 116: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 117: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 118: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	83,  // 119: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	124, // 120: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	118, // 121: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	125, // 122: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
+	125, // 123: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
+	125, // 124: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
+	122, // 125: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
+	39,  // 126: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 127: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 128: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 129: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 130: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 131: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 132: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 133: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 134: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 135: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 136: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 137: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	126, // 138: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 139: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 140: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	127, // 141: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	128, // 142: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 143: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	129, // 144: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	130, // 145: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	146, // [146:146] is the sub-list for method output_type
+	146, // [146:146] is the sub-list for method input_type
+	146, // [146:146] is the sub-list for extension type_name
+	146, // [146:146] is the sub-list for extension extendee
+	0,   // [0:146] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8959,6 +8978,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_KeepWork)(nil),
 		(*Command_FinishWork)(nil),
 		(*Command_LinkItems)(nil),
+		(*Command_PutRemainsSearch)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

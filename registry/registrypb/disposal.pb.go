@@ -958,6 +958,83 @@ func (x *Remains) GetVolume() string {
 	return ""
 }
 
+// RemainsSearch is what the owner has found in its data directory after a disposal or purge. Level 9.
+type RemainsSearch struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Authority        string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Repository       string                 `protobuf:"bytes,2,opt,name=repository,proto3" json:"repository,omitempty"`
+	ManifestSequence uint64                 `protobuf:"varint,3,opt,name=manifest_sequence,json=manifestSequence,proto3" json:"manifest_sequence,omitempty"` // of the order
+	Number           uint32                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`                                             // how many searches that order had before
+	Sealed           []byte                 `protobuf:"bytes,5,opt,name=sealed,proto3" json:"sealed,omitempty"`                                              // age: the places and what was found, to the authority and its superiors
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *RemainsSearch) Reset() {
+	*x = RemainsSearch{}
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemainsSearch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemainsSearch) ProtoMessage() {}
+
+func (x *RemainsSearch) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemainsSearch.ProtoReflect.Descriptor instead.
+func (*RemainsSearch) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *RemainsSearch) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *RemainsSearch) GetRepository() string {
+	if x != nil {
+		return x.Repository
+	}
+	return ""
+}
+
+func (x *RemainsSearch) GetManifestSequence() uint64 {
+	if x != nil {
+		return x.ManifestSequence
+	}
+	return 0
+}
+
+func (x *RemainsSearch) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *RemainsSearch) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
 // OrderTerms are what every deletion order (销毁令) has from level 4 on.
 type OrderTerms struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -977,7 +1054,7 @@ type OrderTerms struct {
 
 func (x *OrderTerms) Reset() {
 	*x = OrderTerms{}
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -989,7 +1066,7 @@ func (x *OrderTerms) String() string {
 func (*OrderTerms) ProtoMessage() {}
 
 func (x *OrderTerms) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1002,7 +1079,7 @@ func (x *OrderTerms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderTerms.ProtoReflect.Descriptor instead.
 func (*OrderTerms) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{11}
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OrderTerms) GetReason() OrderReason {
@@ -1090,7 +1167,7 @@ type Disposal struct {
 
 func (x *Disposal) Reset() {
 	*x = Disposal{}
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1102,7 +1179,7 @@ func (x *Disposal) String() string {
 func (*Disposal) ProtoMessage() {}
 
 func (x *Disposal) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1115,7 +1192,7 @@ func (x *Disposal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disposal.ProtoReflect.Descriptor instead.
 func (*Disposal) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{12}
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Disposal) GetAppraisal() *Appraisal {
@@ -1182,7 +1259,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[13]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1194,7 +1271,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[13]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1207,7 +1284,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{13}
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Release) GetId() []byte {
@@ -1379,7 +1456,15 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12%\n" +
 	"\x0eunlisted_packs\x18\x02 \x01(\x04R\runlistedPacks\x12\x16\n" +
-	"\x06volume\x18\x03 \x01(\tR\x06volume\"\x98\x03\n" +
+	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xaa\x01\n" +
+	"\rRemainsSearch\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x02 \x01(\tR\n" +
+	"repository\x12+\n" +
+	"\x11manifest_sequence\x18\x03 \x01(\x04R\x10manifestSequence\x12\x16\n" +
+	"\x06number\x18\x04 \x01(\rR\x06number\x12\x16\n" +
+	"\x06sealed\x18\x05 \x01(\fR\x06sealed\"\x98\x03\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +
@@ -1435,7 +1520,7 @@ func file_registry_registrypb_disposal_proto_rawDescGZIP() []byte {
 }
 
 var file_registry_registrypb_disposal_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_registry_registrypb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_registry_registrypb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_registry_registrypb_disposal_proto_goTypes = []any{
 	(OrderReason)(0),        // 0: dengbei.registry.v1.OrderReason
 	(*Appraisal)(nil),       // 1: dengbei.registry.v1.Appraisal
@@ -1449,10 +1534,11 @@ var file_registry_registrypb_disposal_proto_goTypes = []any{
 	(*MovedSnapshot)(nil),   // 9: dengbei.registry.v1.MovedSnapshot
 	(*Deletion)(nil),        // 10: dengbei.registry.v1.Deletion
 	(*Remains)(nil),         // 11: dengbei.registry.v1.Remains
-	(*OrderTerms)(nil),      // 12: dengbei.registry.v1.OrderTerms
-	(*Disposal)(nil),        // 13: dengbei.registry.v1.Disposal
-	(*Release)(nil),         // 14: dengbei.registry.v1.Release
-	(*PurgeTerms)(nil),      // 15: dengbei.registry.v1.PurgeTerms
+	(*RemainsSearch)(nil),   // 12: dengbei.registry.v1.RemainsSearch
+	(*OrderTerms)(nil),      // 13: dengbei.registry.v1.OrderTerms
+	(*Disposal)(nil),        // 14: dengbei.registry.v1.Disposal
+	(*Release)(nil),         // 15: dengbei.registry.v1.Release
+	(*PurgeTerms)(nil),      // 16: dengbei.registry.v1.PurgeTerms
 }
 var file_registry_registrypb_disposal_proto_depIdxs = []int32{
 	2,  // 0: dengbei.registry.v1.Appraisal.records:type_name -> dengbei.registry.v1.Appraised
@@ -1460,12 +1546,12 @@ var file_registry_registrypb_disposal_proto_depIdxs = []int32{
 	7,  // 2: dengbei.registry.v1.HoldRecord.lifting:type_name -> dengbei.registry.v1.LiftHold
 	11, // 3: dengbei.registry.v1.Deletion.remains:type_name -> dengbei.registry.v1.Remains
 	0,  // 4: dengbei.registry.v1.OrderTerms.reason:type_name -> dengbei.registry.v1.OrderReason
-	15, // 5: dengbei.registry.v1.OrderTerms.purge:type_name -> dengbei.registry.v1.PurgeTerms
+	16, // 5: dengbei.registry.v1.OrderTerms.purge:type_name -> dengbei.registry.v1.PurgeTerms
 	1,  // 6: dengbei.registry.v1.Disposal.appraisal:type_name -> dengbei.registry.v1.Appraisal
 	5,  // 7: dengbei.registry.v1.Disposal.approval:type_name -> dengbei.registry.v1.DecideAppraisal
 	5,  // 8: dengbei.registry.v1.Disposal.stopped:type_name -> dengbei.registry.v1.DecideAppraisal
-	14, // 9: dengbei.registry.v1.Disposal.releases:type_name -> dengbei.registry.v1.Release
-	12, // 10: dengbei.registry.v1.Release.terms:type_name -> dengbei.registry.v1.OrderTerms
+	15, // 9: dengbei.registry.v1.Disposal.releases:type_name -> dengbei.registry.v1.Release
+	13, // 10: dengbei.registry.v1.Release.terms:type_name -> dengbei.registry.v1.OrderTerms
 	9,  // 11: dengbei.registry.v1.Release.moved:type_name -> dengbei.registry.v1.MovedSnapshot
 	12, // [12:12] is the sub-list for method output_type
 	12, // [12:12] is the sub-list for method input_type
@@ -1486,7 +1572,7 @@ func file_registry_registrypb_disposal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_disposal_proto_rawDesc), len(file_registry_registrypb_disposal_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -74,6 +74,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.BlockRecord.GetAuthority()
 	case *registrypb.Command_DecidePurge:
 		code = k.DecidePurge.GetAuthority()
+	case *registrypb.Command_PutRemainsSearch:
+		code = k.PutRemainsSearch.GetAuthority()
 	case *registrypb.Command_ConfirmPurge:
 		code = k.ConfirmPurge.GetCode()
 	case *registrypb.Command_DeclareLoss:
