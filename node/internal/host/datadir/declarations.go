@@ -16,6 +16,7 @@ func scratchStores() []Declaration {
 		Files:    []string{"**/.tmp-*", "unpacked-*"},
 		Damage:   Damage{Effect: "never read", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+		Holds: Files, Disposal: Temporary,
 	}, {
 		Store: Locks, Name: "lock files", Kind: Cache,
 		Files:    []string{"quarantine/lock", "logbooks/*/lock"},
@@ -87,18 +88,22 @@ func registryStores() []Declaration {
 			InPlace: true, Unreported: AnyDamage, Alias: "/state/",
 		},
 		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: DamagedState, Name: "last damaged state", Kind: Cache,
 		Damage:   Damage{Effect: "never read", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Removed,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: NewState, Name: "state being rebuilt", Kind: Cache,
 		Damage:   Damage{Effect: "the rebuild starts again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Removed,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: ImportedState, Name: "snapshot being imported", Kind: Cache,
 		Damage:   Damage{Effect: "the import starts again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Removed,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: Verdict, Name: "[contradicted state](../operations/diverged.md)", Kind: Local,
 		Damage:   Damage{Effect: "the node does not start, and names the remedy"},
@@ -111,6 +116,7 @@ func registryStores() []Declaration {
 		Store: RaftSnapshots, Name: "Raft snapshots", Kind: Registry,
 		Damage:   Damage{Effect: "the scrub replaces a damaged one; one that arrives damaged is fetched again", Fixed: true},
 		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: Raft, Name: "Raft log", Kind: Registry,
 		Damage: Damage{
@@ -118,6 +124,7 @@ func registryStores() []Declaration {
 			InPlace: true, Unreported: AnyDamage, Alias: "/raft",
 		},
 		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
+		Holds: Titles, Disposal: Stays,
 	}}
 }
 
@@ -128,11 +135,13 @@ func recordStores() []Declaration {
 		Files:    []string{"repositories/*/config", "repositories/*/*/"},
 		Damage:   Damage{Effect: "found on reading and by the scrub; repaired from other centres", Fixed: true},
 		Recovery: FromNetwork, Merger: TakenOver, Purge: ByOrder,
+		Holds: Files, Disposal: ByOrder,
 	}, {
 		Store: Held, Name: "held copies", Kind: Records,
 		Files:    []string{"held/*/config", "held/*/*/"},
 		Damage:   Damage{Effect: "found on reading and by the scrub; repaired from other centres", Fixed: true},
 		Recovery: FromNetwork, Merger: Ends, Purge: ByOrder,
+		Holds: Files, Disposal: ByOrder,
 	}, {
 		Store: RepositoryNotes, Name: "notes in repositories", Kind: Cache,
 		Files:    []string{"repositories/*/README.txt*", "repositories/*/node-repository.json*", "held/*/README.txt*", "held/*/node-repository.json*"},
@@ -142,6 +151,7 @@ func recordStores() []Declaration {
 		Store: Documents, Name: "manifests and reports", Kind: Records,
 		Damage:   Damage{Effect: "found on reading and by the scrub; repaired from other centres", Fixed: true},
 		Recovery: FromNetwork, Merger: TakenOver, Purge: ByOrder,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: ConfigurationDigest, Name: "configuration digest", Kind: Local,
 		Damage:   Damage{Effect: "the audit log notes a changed configuration"},
@@ -151,6 +161,7 @@ func recordStores() []Declaration {
 		Files:    []string{"logbooks/*/*.jsonl*"},
 		Damage:   Damage{Effect: "the scrub follows each hash chain, and the head is compared with the registry", InPlace: true},
 		Recovery: FromNetwork, Merger: Ends, Purge: Stays,
+		Holds: Remarks, Disposal: Stays,
 	}, {
 		Store: RecognisedText, Name: "[recognised text](../formats/recognised-text.md)", Kind: Costly,
 		Damage: Damage{
@@ -158,6 +169,7 @@ func recordStores() []Declaration {
 			InPlace: true, Unreported: AnyDamage,
 		},
 		Recovery: FromNetwork, Merger: TakenOver, Purge: Erased,
+		Holds: Words, Disposal: Erased,
 	}, {
 		Store: Catalogue, Name: "catalogue", Kind: Cache,
 		Files: []string{"catalogue.db*"},
@@ -166,6 +178,7 @@ func recordStores() []Declaration {
 			InPlace: true, Unreported: AnyDamage,
 		},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: Erased,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: ItemIndex, Name: "[item index](search.md#the-index)", Kind: Cache,
 		Damage: Damage{
@@ -173,10 +186,12 @@ func recordStores() []Declaration {
 			InPlace: true, Unreported: AnyDamage,
 		},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: Awaited,
+		Holds: Words, Disposal: Awaited,
 	}, {
 		Store: ImportIndex, Name: "index of imported items", Kind: Cache,
 		Damage:   Damage{Effect: "deleted and refilled", InPlace: true, Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: Followed,
+		Holds: Digests, Disposal: Followed,
 	}, {
 		Store: OldCatalogues, Name: "[what old catalogues state](../formats/items.md#lists-of-early-releases) beside their lists", Kind: Cache,
 		Damage: Damage{
@@ -184,6 +199,7 @@ func recordStores() []Declaration {
 			Unreported: AnyDamage,
 		},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: Erased,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: Sets, Name: "sets of files in manifests", Kind: Cache,
 		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
@@ -197,6 +213,7 @@ func recordStores() []Declaration {
 		Store: Summaries, Name: "summaries of submissions", Kind: Cache,
 		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Erased,
+		Holds: Remarks, Disposal: Stays,
 	}, {
 		Store: Backlog, Name: "records that await their transfer", Kind: Cache,
 		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
@@ -274,7 +291,8 @@ func progressStores() []Declaration {
 	return []Declaration{{
 		Store: ImportPlans, Name: "plans of imports, which forget an item when it is registered", Kind: Progress,
 		Damage:   Damage{Effect: "the import is planned again from its source", InPlace: true, Unreported: AnyDamage},
-		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+		Recovery: MadeAgain, Merger: Ends, Purge: Unsearched,
+		Holds: Titles, Disposal: Unsearched,
 	}, {
 		Store: Listed, Name: "listing of items", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
@@ -327,14 +345,17 @@ func progressStores() []Declaration {
 		Store: ConversionWork, Name: "files being converted", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+		Holds: Files, Disposal: Temporary,
 	}, {
 		Store: DrillWork, Name: "files of a running drill", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+		Holds: Files, Disposal: Temporary,
 	}, {
 		Store: Spool, Name: "files on their way into a bucket", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+		Holds: Files, Disposal: Temporary,
 	}}
 }
 
@@ -355,18 +376,22 @@ func localStores() []Declaration {
 			InPlace: true,
 		},
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "submissions",
+		Holds: Files, Disposal: Erased,
 	}, {
 		Store: Outbox, Name: "events, requests and restrictions that wait for the registry", Kind: Local,
 		Damage:   Damage{Effect: "the file is put aside, with an alarm; a restriction or a withdrawal stays in force", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: Stays, Gone: "events",
+		Holds: Remarks, Disposal: Stays,
 	}, {
 		Store: Reviews, Name: "requests for a second officer's approval", Kind: Local,
 		Damage:   Damage{Effect: "it is ignored, with an alarm", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "reviews",
+		Holds: Remarks, Disposal: Stays,
 	}, {
 		Store: Alarms, Name: "alarms", Kind: Local,
 		Damage:   Damage{Effect: "an alarm names the file; the node's log has the others", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "alarms",
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: Notified, Name: "notifications sent", Kind: Local,
 		Damage:   Damage{Effect: "they may be sent again, and each recipient is tested", Unreported: Deletion},
@@ -423,6 +448,7 @@ func localStores() []Declaration {
 		Store: Lost, Name: "records found missing here", Kind: Local,
 		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "checks",
+		Holds: Digests, Disposal: Erased,
 	}, {
 		Store: RepositoryMarks, Name: "marks of closed and recovering repositories", Kind: Local,
 		Files:    []string{"keys/repository-*.password.closed", "keys/repository-*.password.recovering"},
@@ -477,7 +503,8 @@ func localStores() []Declaration {
 	}, {
 		Store: OfflineWork, Name: "unfinished offline set", Kind: Local,
 		Damage:   Damage{Effect: "the medium is written again", Unreported: AnyDamage},
-		Recovery: Gone, Merger: Ends, Purge: Temporary, Gone: "server",
+		Recovery: Gone, Merger: Ends, Purge: Unsearched, Gone: "server",
+		Holds: Titles, Disposal: Unsearched,
 	}, {
 		Store: Move, Name: "mark of a [move to another machine](../handbook/en/move.md)", Kind: Local,
 		Damage:   Damage{Effect: "the node still does not start, and the move can only be cancelled"},

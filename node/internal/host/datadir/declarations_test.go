@@ -39,6 +39,12 @@ func TestStoresKeepTheRulesOfTheirKinds(t *testing.T) {
 		if d.Kind == Local && d.Gone == "" || d.Kind.Disposable() && d.Gone != "" {
 			t.Errorf("%s is of kind %q, and a recovery reports %q as gone", d.Store, d.Kind, d.Gone)
 		}
+		if holds := d.Purge != NoContent; holds != (d.Holds != "") || holds != (d.Disposal != "") {
+			t.Errorf("%s must have no content, or else say what it holds and what a disposal does", d.Store)
+		}
+		if readable := d.Holds == Files || d.Holds == Words; readable && (d.Purge == Stays || d.Disposal == Stays) {
+			t.Errorf("%s would keep the %s of a deleted item", d.Store, d.Holds)
+		}
 		if d.Purge == Removed && (!d.Kind.Disposable() || d.Files != nil) {
 			t.Errorf("a purge would delete %s, which is not one cache", d.Store)
 		}
@@ -87,11 +93,11 @@ func page(t *testing.T) string {
 			t.Fatalf("the page has no place for the kind %q", d.Kind)
 		}
 		if strings.Contains(text, "\n\n"+place) {
-			text = strings.Replace(text, place, "| Files | Store | Damage | Recovery | Merger | Purge |\n|---|---|---|---|---|---|\n"+place, 1)
+			text = strings.Replace(text, place, "| Files | Store | Damage | Recovery | Merger | Holds | Purge | Disposal |\n|---|---|---|---|---|---|---|---|\n"+place, 1)
 		}
 
 		files := "`" + strings.Join(d.Patterns(), "`, `") + "`"
-		row := fmt.Sprintf("| %s | %s | %s | %s | %s | %s |\n", files, d.Name, d.Damage.Effect, d.Recovery, d.Merger, d.Purge)
+		row := fmt.Sprintf("| %s | %s | %s | %s | %s | %s | %s | %s |\n", files, d.Name, d.Damage.Effect, d.Recovery, d.Merger, d.Holds, d.Purge, d.Disposal)
 		text = strings.Replace(text, place, row+place, 1)
 	}
 

@@ -71,19 +71,32 @@ const (
 	Shared    Merger = "shared"     // the successor has it already
 )
 
-// Purge is how a purged record leaves a store.
-type Purge string
+// Holding is the most that a store can have of an item.
+type Holding string
 
-// What a purge does. The values are the words of the manual.
+// What a store can hold. The values are the words of the manual.
 const (
-	NoContent Purge = "no content" // the store has no title, file name or content of a record
-	ByOrder   Purge = "deletion order"
-	Erased    Purge = "erased"    // the purge takes the record out, and needs a step for that
-	Removed   Purge = "removed"   // the purge deletes the whole store
-	Awaited   Purge = "awaited"   // the store's own job takes the record out, and the purge needs a check for that
-	Followed  Purge = "followed"  // the store's own job takes the record out, and the purge does not wait
-	Temporary Purge = "temporary" // the store goes when its work ends, or after a crash when that work next runs
-	Stays     Purge = "stays"
+	Files   Holding = "content" // its files, or parts of them
+	Words   Holding = "words"   // its text, or search terms from it
+	Titles  Holding = "titles"  // its title, code or file names
+	Remarks Holding = "remarks" // what people have typed, which may quote any of these
+	Digests Holding = "digests" // nothing that can be read
+)
+
+// Erasure is how a purged or destroyed item leaves a store.
+type Erasure string
+
+// What a purge or a disposal does. The values are the words of the manual.
+const (
+	NoContent  Erasure = "no content" // the store has no title, file name or content of a record
+	ByOrder    Erasure = "deletion order"
+	Erased     Erasure = "erased"     // the deletion takes the record out, and needs a step for that
+	Removed    Erasure = "removed"    // the purge deletes the whole store
+	Awaited    Erasure = "awaited"    // the store's own job takes the record out, and the deletion needs a check for that
+	Followed   Erasure = "followed"   // the store's own job takes the record out, and the deletion does not wait
+	Temporary  Erasure = "temporary"  // the store goes when its work ends; the deletion removes what a crash has left
+	Unsearched Erasure = "unsearched" // nothing can find an item in it, and the papers say so while it has files
+	Stays      Erasure = "stays"
 )
 
 // Unreported says which damage to a store may go unreported, provided that every answer stays right.
@@ -117,7 +130,11 @@ type Declaration struct {
 	Damage   Damage
 	Recovery Recovery
 	Merger   Merger
-	Purge    Purge
+	Purge    Erasure
+
+	// Unless Purge is [NoContent], a store says what it can hold, and what a disposal does to that.
+	Holds    Holding
+	Disposal Erasure
 
 	// Gone is what a recovery reports as gone: all of a local store, or the secrets of another. Its label has the code "gone." + Gone.
 	Gone string
@@ -129,6 +146,18 @@ func (d Declaration) Patterns() []string {
 		return []string{string(d.Store)}
 	}
 	return d.Files
+}
+
+// MayLieIn reports whether the store may have files below a directory, whose path is relative to the data directory and has slashes.
+// Temporary files in repositories do not count: they are encrypted, and their repositories remove them.
+func (d Declaration) MayLieIn(dir string) bool {
+	top, _, _ := strings.Cut(dir, "/")
+	return slices.ContainsFunc(d.Patterns(), func(pattern string) bool {
+		if strings.HasPrefix(pattern, "**/") {
+			return Store(top+"/") != Repositories && Store(top+"/") != Held
+		}
+		return strings.HasPrefix(pattern, top+"/")
+	})
 }
 
 // Regexp returns a regular expression for the paths that fit the store's patterns. Of several stores that fit, the first has the file.
