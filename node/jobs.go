@@ -33,7 +33,7 @@ func (n *Node) gatedJobs() []job.Job {
 		job.Loop("audit-log-copies", n.voucher.Copy), s.Cluster.ConsultJob(), s.Rollbacks.Job(), s.Comparer.Job(), s.Integrity.Job(),
 		s.Corroboration.Job(n.ledger.Changed),
 		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Offline.Job(), s.Openings.Job(), s.Openings.CatalogueJob(),
-		s.Comparer.ConfirmJob(), s.Guard.Job(), s.Resealing.Job(), s.Exclusions.Job(), s.Rescan.Job(), s.Continuity.Job(),
+		s.Comparer.ConfirmJob(), s.Guard.Job(), s.Resealing.Job(), s.Exclusions.Job(), s.Rescan.Job(), s.Continuity.Job(), s.Remains.Job(),
 	}
 	return slices.Concat(
 		own, s.Volumes.Jobs(), n.base.Storage.Jobs(), s.Checkpoint.Jobs(), s.Offsite.Jobs(), s.Records.Jobs(),

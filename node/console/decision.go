@@ -115,7 +115,12 @@ func (c *console) settle(v *visit, all []*nodepb.ConfirmRequest, unfounded strin
 	if decision == nil {
 		return c.toSubmission(v, "")
 	}
-	_, err := c.Submissions.Decide(v.ctx, decision)
+	s, err := c.Submissions.Decide(v.ctx, decision)
+	if err == nil && s.GetErasable() && decision.GetVerdict() == "refuse" { // it has no page any more
+		v.sending()
+		http.Redirect(v.w, v.r, c.path("submissions"), http.StatusSeeOther)
+		return nil
+	}
 	if err == nil {
 		return c.toSubmission(v, "")
 	}

@@ -46,7 +46,7 @@ func (c *console) showSubmission(v *visit, code int, problem formProblem) error 
 		return err
 	}
 	p := submissionPage{Submission: s, Problem: problem, List: c.submissionFiles(v, s)}
-	if s.GetInspection() != "" && whole {
+	if s.GetInspection() != "" && whole && s.GetWithheldFor() == "" {
 		if p.Report, err = c.inspection(v, s.GetId()); err != nil && !rpc.Refused(err) {
 			return err
 		}

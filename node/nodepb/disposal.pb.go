@@ -1135,6 +1135,7 @@ type DisposalRelease struct {
 	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
 	CarrierPlaces          map[string]string      `protobuf:"bytes,231,rep,name=carrier_places,json=carrierPlaces,proto3" json:"carrier_places,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set and place of each of carriers, by number
 	OtherCopies            []*OtherCopy           `protobuf:"bytes,232,rep,name=other_copies,json=otherCopies,proto3" json:"other_copies,omitempty"`
+	Searches               []*PlaceSearch         `protobuf:"bytes,370,rep,name=searches,proto3" json:"searches,omitempty"` // oldest first
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -1267,6 +1268,135 @@ func (x *DisposalRelease) GetOtherCopies() []*OtherCopy {
 	return nil
 }
 
+func (x *DisposalRelease) GetSearches() []*PlaceSearch {
+	if x != nil {
+		return x.Searches
+	}
+	return nil
+}
+
+// PlaceSearch is one search of the owner's data directory for what an order has destroyed. A later one lists only what has changed.
+type PlaceSearch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // server ID
+	AtMillis      int64                  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	Places        []*SearchedPlace       `protobuf:"bytes,3,rep,name=places,proto3" json:"places,omitempty"`           // stores, by their paths in the data directory
+	Submissions   []*SearchedPlace       `protobuf:"bytes,4,rep,name=submissions,proto3" json:"submissions,omitempty"` // that had one of the items, by their receipt numbers
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlaceSearch) Reset() {
+	*x = PlaceSearch{}
+	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlaceSearch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlaceSearch) ProtoMessage() {}
+
+func (x *PlaceSearch) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlaceSearch.ProtoReflect.Descriptor instead.
+func (*PlaceSearch) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *PlaceSearch) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *PlaceSearch) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *PlaceSearch) GetPlaces() []*SearchedPlace {
+	if x != nil {
+		return x.Places
+	}
+	return nil
+}
+
+func (x *PlaceSearch) GetSubmissions() []*SearchedPlace {
+	if x != nil {
+		return x.Submissions
+	}
+	return nil
+}
+
+// SearchedPlace is a store or a submission, with what came of the search.
+type SearchedPlace struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Outcome       string                 `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"` // clear, erased, found, unsearched or stays; of a submission also freed or registered
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchedPlace) Reset() {
+	*x = SearchedPlace{}
+	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchedPlace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchedPlace) ProtoMessage() {}
+
+func (x *SearchedPlace) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchedPlace.ProtoReflect.Descriptor instead.
+func (*SearchedPlace) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *SearchedPlace) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SearchedPlace) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
 // DisposalCopy is a copy that had the content.
 type DisposalCopy struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -1284,7 +1414,7 @@ type DisposalCopy struct {
 
 func (x *DisposalCopy) Reset() {
 	*x = DisposalCopy{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +1426,7 @@ func (x *DisposalCopy) String() string {
 func (*DisposalCopy) ProtoMessage() {}
 
 func (x *DisposalCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +1439,7 @@ func (x *DisposalCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposalCopy.ProtoReflect.Descriptor instead.
 func (*DisposalCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DisposalCopy) GetCentre() string {
@@ -1371,8 +1501,8 @@ func (x *DisposalCopy) GetIncomplete() bool {
 // OtherCopy may have destroyed content, and is beyond the reach of the order.
 type OtherCopy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                        // given_up_carrier, given_out, conversion, untraced, unlisted_packs, volume or unknown_media; once also former_holder
-	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                                  // the number of a carrier or record, a repository, or a server ID with a repository or volume
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                        // given_up_carrier, given_out, conversion, untraced, unlisted_packs, volume, unknown_media, submission or store; once also former_holder
+	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                                  // the number of a carrier, record or receipt, a store, a repository, or a server ID with a repository or volume
 	Times         uint32                 `protobuf:"varint,3,opt,name=times,proto3" json:"times,omitempty"`                                     // given_out: by restores and exports
 	LastAtMillis  int64                  `protobuf:"varint,4,opt,name=last_at_millis,json=lastAtMillis,proto3" json:"last_at_millis,omitempty"` // given_out
 	unknownFields protoimpl.UnknownFields
@@ -1381,7 +1511,7 @@ type OtherCopy struct {
 
 func (x *OtherCopy) Reset() {
 	*x = OtherCopy{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1393,7 +1523,7 @@ func (x *OtherCopy) String() string {
 func (*OtherCopy) ProtoMessage() {}
 
 func (x *OtherCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1406,7 +1536,7 @@ func (x *OtherCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OtherCopy.ProtoReflect.Descriptor instead.
 func (*OtherCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *OtherCopy) GetKind() string {
@@ -1447,7 +1577,7 @@ type HoldRecordRequest struct {
 
 func (x *HoldRecordRequest) Reset() {
 	*x = HoldRecordRequest{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1589,7 @@ func (x *HoldRecordRequest) String() string {
 func (*HoldRecordRequest) ProtoMessage() {}
 
 func (x *HoldRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1602,7 @@ func (x *HoldRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRecordRequest.ProtoReflect.Descriptor instead.
 func (*HoldRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *HoldRecordRequest) GetNumber() string {
@@ -1500,7 +1630,7 @@ type RecordHolds struct {
 
 func (x *RecordHolds) Reset() {
 	*x = RecordHolds{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1642,7 @@ func (x *RecordHolds) String() string {
 func (*RecordHolds) ProtoMessage() {}
 
 func (x *RecordHolds) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1655,7 @@ func (x *RecordHolds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordHolds.ProtoReflect.Descriptor instead.
 func (*RecordHolds) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecordHolds) GetNumber() string {
@@ -1566,7 +1696,7 @@ type RecordHold struct {
 
 func (x *RecordHold) Reset() {
 	*x = RecordHold{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1708,7 @@ func (x *RecordHold) String() string {
 func (*RecordHold) ProtoMessage() {}
 
 func (x *RecordHold) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1721,7 @@ func (x *RecordHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordHold.ProtoReflect.Descriptor instead.
 func (*RecordHold) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RecordHold) GetCentre() string {
@@ -1770,7 +1900,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\fshared_files\x18L \x01(\rR\vsharedFiles\x12\x1e\n" +
 	"\n" +
 	"version_of\x18\xca\x02 \x01(\tR\tversionOf\x12\x1a\n" +
-	"\bmoved_to\x18\xd4\x02 \x01(\tR\amovedTo\"\xc7\x05\n" +
+	"\bmoved_to\x18\xd4\x02 \x01(\tR\amovedTo\"\x82\x06\n" +
 	"\x0fDisposalRelease\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -1788,10 +1918,19 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\bcompared\x18\xd4\x01 \x01(\bR\bcompared\x12S\n" +
 	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\x12[\n" +
 	"\x0ecarrier_places\x18\xe7\x01 \x03(\v23.dengbei.node.v1.DisposalRelease.CarrierPlacesEntryR\rcarrierPlaces\x12>\n" +
-	"\fother_copies\x18\xe8\x01 \x03(\v2\x1a.dengbei.node.v1.OtherCopyR\votherCopies\x1a@\n" +
+	"\fother_copies\x18\xe8\x01 \x03(\v2\x1a.dengbei.node.v1.OtherCopyR\votherCopies\x129\n" +
+	"\bsearches\x18\xf2\x02 \x03(\v2\x1c.dengbei.node.v1.PlaceSearchR\bsearches\x1a@\n" +
 	"\x12CarrierPlacesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x83\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x01\n" +
+	"\vPlaceSearch\x12\x16\n" +
+	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x1b\n" +
+	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x126\n" +
+	"\x06places\x18\x03 \x03(\v2\x1e.dengbei.node.v1.SearchedPlaceR\x06places\x12@\n" +
+	"\vsubmissions\x18\x04 \x03(\v2\x1e.dengbei.node.v1.SearchedPlaceR\vsubmissions\"=\n" +
+	"\rSearchedPlace\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\aoutcome\x18\x02 \x01(\tR\aoutcome\"\x83\x02\n" +
 	"\fDisposalCopy\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12*\n" +
 	"\x11deleted_at_millis\x18\x02 \x01(\x03R\x0fdeletedAtMillis\x12\x14\n" +
@@ -1865,7 +2004,7 @@ func file_node_nodepb_disposal_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_disposal_proto_rawDescData
 }
 
-var file_node_nodepb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_node_nodepb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_node_nodepb_disposal_proto_goTypes = []any{
 	(*DueRecordsRequest)(nil),      // 0: dengbei.node.v1.DueRecordsRequest
 	(*DueRecordsReply)(nil),        // 1: dengbei.node.v1.DueRecordsReply
@@ -1881,14 +2020,16 @@ var file_node_nodepb_disposal_proto_goTypes = []any{
 	(*Disposal)(nil),               // 11: dengbei.node.v1.Disposal
 	(*DisposedRecord)(nil),         // 12: dengbei.node.v1.DisposedRecord
 	(*DisposalRelease)(nil),        // 13: dengbei.node.v1.DisposalRelease
-	(*DisposalCopy)(nil),           // 14: dengbei.node.v1.DisposalCopy
-	(*OtherCopy)(nil),              // 15: dengbei.node.v1.OtherCopy
-	(*HoldRecordRequest)(nil),      // 16: dengbei.node.v1.HoldRecordRequest
-	(*RecordHolds)(nil),            // 17: dengbei.node.v1.RecordHolds
-	(*RecordHold)(nil),             // 18: dengbei.node.v1.RecordHold
-	nil,                            // 19: dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
-	(*LaterEvent)(nil),             // 20: dengbei.node.v1.LaterEvent
-	(*CarrierDestruction)(nil),     // 21: dengbei.node.v1.CarrierDestruction
+	(*PlaceSearch)(nil),            // 14: dengbei.node.v1.PlaceSearch
+	(*SearchedPlace)(nil),          // 15: dengbei.node.v1.SearchedPlace
+	(*DisposalCopy)(nil),           // 16: dengbei.node.v1.DisposalCopy
+	(*OtherCopy)(nil),              // 17: dengbei.node.v1.OtherCopy
+	(*HoldRecordRequest)(nil),      // 18: dengbei.node.v1.HoldRecordRequest
+	(*RecordHolds)(nil),            // 19: dengbei.node.v1.RecordHolds
+	(*RecordHold)(nil),             // 20: dengbei.node.v1.RecordHold
+	nil,                            // 21: dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
+	(*LaterEvent)(nil),             // 22: dengbei.node.v1.LaterEvent
+	(*CarrierDestruction)(nil),     // 23: dengbei.node.v1.CarrierDestruction
 }
 var file_node_nodepb_disposal_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.DueRecordsReply.records:type_name -> dengbei.node.v1.DueRecord
@@ -1900,35 +2041,38 @@ var file_node_nodepb_disposal_proto_depIdxs = []int32{
 	12, // 6: dengbei.node.v1.Disposal.records:type_name -> dengbei.node.v1.DisposedRecord
 	13, // 7: dengbei.node.v1.Disposal.releases:type_name -> dengbei.node.v1.DisposalRelease
 	12, // 8: dengbei.node.v1.Disposal.items:type_name -> dengbei.node.v1.DisposedRecord
-	20, // 9: dengbei.node.v1.Disposal.later:type_name -> dengbei.node.v1.LaterEvent
-	14, // 10: dengbei.node.v1.DisposalRelease.copies:type_name -> dengbei.node.v1.DisposalCopy
-	21, // 11: dengbei.node.v1.DisposalRelease.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
-	19, // 12: dengbei.node.v1.DisposalRelease.carrier_places:type_name -> dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
-	15, // 13: dengbei.node.v1.DisposalRelease.other_copies:type_name -> dengbei.node.v1.OtherCopy
-	18, // 14: dengbei.node.v1.RecordHolds.holds:type_name -> dengbei.node.v1.RecordHold
-	0,  // 15: dengbei.node.v1.Disposals.Due:input_type -> dengbei.node.v1.DueRecordsRequest
-	5,  // 16: dengbei.node.v1.Disposals.Appraise:input_type -> dengbei.node.v1.AppraiseRequest
-	6,  // 17: dengbei.node.v1.Disposals.List:input_type -> dengbei.node.v1.ListDisposalsRequest
-	8,  // 18: dengbei.node.v1.Disposals.Show:input_type -> dengbei.node.v1.ShowDisposalRequest
-	9,  // 19: dengbei.node.v1.Disposals.Approve:input_type -> dengbei.node.v1.DecideDisposalRequest
-	9,  // 20: dengbei.node.v1.Disposals.Stop:input_type -> dengbei.node.v1.DecideDisposalRequest
-	10, // 21: dengbei.node.v1.Disposals.Release:input_type -> dengbei.node.v1.ReleaseDisposalRequest
-	16, // 22: dengbei.node.v1.Disposals.Hold:input_type -> dengbei.node.v1.HoldRecordRequest
-	16, // 23: dengbei.node.v1.Disposals.Lift:input_type -> dengbei.node.v1.HoldRecordRequest
-	1,  // 24: dengbei.node.v1.Disposals.Due:output_type -> dengbei.node.v1.DueRecordsReply
-	11, // 25: dengbei.node.v1.Disposals.Appraise:output_type -> dengbei.node.v1.Disposal
-	7,  // 26: dengbei.node.v1.Disposals.List:output_type -> dengbei.node.v1.ListDisposalsReply
-	11, // 27: dengbei.node.v1.Disposals.Show:output_type -> dengbei.node.v1.Disposal
-	11, // 28: dengbei.node.v1.Disposals.Approve:output_type -> dengbei.node.v1.Disposal
-	11, // 29: dengbei.node.v1.Disposals.Stop:output_type -> dengbei.node.v1.Disposal
-	11, // 30: dengbei.node.v1.Disposals.Release:output_type -> dengbei.node.v1.Disposal
-	17, // 31: dengbei.node.v1.Disposals.Hold:output_type -> dengbei.node.v1.RecordHolds
-	17, // 32: dengbei.node.v1.Disposals.Lift:output_type -> dengbei.node.v1.RecordHolds
-	24, // [24:33] is the sub-list for method output_type
-	15, // [15:24] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	22, // 9: dengbei.node.v1.Disposal.later:type_name -> dengbei.node.v1.LaterEvent
+	16, // 10: dengbei.node.v1.DisposalRelease.copies:type_name -> dengbei.node.v1.DisposalCopy
+	23, // 11: dengbei.node.v1.DisposalRelease.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	21, // 12: dengbei.node.v1.DisposalRelease.carrier_places:type_name -> dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
+	17, // 13: dengbei.node.v1.DisposalRelease.other_copies:type_name -> dengbei.node.v1.OtherCopy
+	14, // 14: dengbei.node.v1.DisposalRelease.searches:type_name -> dengbei.node.v1.PlaceSearch
+	15, // 15: dengbei.node.v1.PlaceSearch.places:type_name -> dengbei.node.v1.SearchedPlace
+	15, // 16: dengbei.node.v1.PlaceSearch.submissions:type_name -> dengbei.node.v1.SearchedPlace
+	20, // 17: dengbei.node.v1.RecordHolds.holds:type_name -> dengbei.node.v1.RecordHold
+	0,  // 18: dengbei.node.v1.Disposals.Due:input_type -> dengbei.node.v1.DueRecordsRequest
+	5,  // 19: dengbei.node.v1.Disposals.Appraise:input_type -> dengbei.node.v1.AppraiseRequest
+	6,  // 20: dengbei.node.v1.Disposals.List:input_type -> dengbei.node.v1.ListDisposalsRequest
+	8,  // 21: dengbei.node.v1.Disposals.Show:input_type -> dengbei.node.v1.ShowDisposalRequest
+	9,  // 22: dengbei.node.v1.Disposals.Approve:input_type -> dengbei.node.v1.DecideDisposalRequest
+	9,  // 23: dengbei.node.v1.Disposals.Stop:input_type -> dengbei.node.v1.DecideDisposalRequest
+	10, // 24: dengbei.node.v1.Disposals.Release:input_type -> dengbei.node.v1.ReleaseDisposalRequest
+	18, // 25: dengbei.node.v1.Disposals.Hold:input_type -> dengbei.node.v1.HoldRecordRequest
+	18, // 26: dengbei.node.v1.Disposals.Lift:input_type -> dengbei.node.v1.HoldRecordRequest
+	1,  // 27: dengbei.node.v1.Disposals.Due:output_type -> dengbei.node.v1.DueRecordsReply
+	11, // 28: dengbei.node.v1.Disposals.Appraise:output_type -> dengbei.node.v1.Disposal
+	7,  // 29: dengbei.node.v1.Disposals.List:output_type -> dengbei.node.v1.ListDisposalsReply
+	11, // 30: dengbei.node.v1.Disposals.Show:output_type -> dengbei.node.v1.Disposal
+	11, // 31: dengbei.node.v1.Disposals.Approve:output_type -> dengbei.node.v1.Disposal
+	11, // 32: dengbei.node.v1.Disposals.Stop:output_type -> dengbei.node.v1.Disposal
+	11, // 33: dengbei.node.v1.Disposals.Release:output_type -> dengbei.node.v1.Disposal
+	19, // 34: dengbei.node.v1.Disposals.Hold:output_type -> dengbei.node.v1.RecordHolds
+	19, // 35: dengbei.node.v1.Disposals.Lift:output_type -> dengbei.node.v1.RecordHolds
+	27, // [27:36] is the sub-list for method output_type
+	18, // [18:27] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_disposal_proto_init() }
@@ -1945,7 +2089,7 @@ func file_node_nodepb_disposal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_disposal_proto_rawDesc), len(file_node_nodepb_disposal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3972,6 +3972,8 @@ type Submission struct {
 	OpenQuestions    uint32                 `protobuf:"varint,238,opt,name=open_questions,json=openQuestions,proto3" json:"open_questions,omitempty"`   // secrecy findings that wait for an officer
 	Items            uint64                 `protobuf:"varint,239,opt,name=items,proto3" json:"items,omitempty"`                                        // 件, if asked for; 0 = not known, as before the inspection has passed it
 	EarlierReasons   []string               `protobuf:"bytes,240,rep,name=earlier_reasons,json=earlierReasons,proto3" json:"earlier_reasons,omitempty"` // why an officer has returned or refused it, before it was sent again unchanged
+	WithheldFor      string                 `protobuf:"bytes,370,opt,name=withheld_for,json=withheldFor,proto3" json:"withheld_for,omitempty"`          // number of a blocked or purged record; it has an item of that, and can only be turned down
+	Erasable         bool                   `protobuf:"varint,371,opt,name=erasable,proto3" json:"erasable,omitempty"`                                  // it is turned down and keeps the paper of a purge or disposal open; a refusal erases it
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4298,6 +4300,20 @@ func (x *Submission) GetEarlierReasons() []string {
 		return x.EarlierReasons
 	}
 	return nil
+}
+
+func (x *Submission) GetWithheldFor() string {
+	if x != nil {
+		return x.WithheldFor
+	}
+	return ""
+}
+
+func (x *Submission) GetErasable() bool {
+	if x != nil {
+		return x.Erasable
+	}
+	return false
 }
 
 // Outstanding is what an announced submission lacks.
@@ -12200,7 +12216,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\xd2\v\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\x93\f\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -12255,7 +12271,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\breplaces\x18\xed\x01 \x01(\bR\breplaces\x12&\n" +
 	"\x0eopen_questions\x18\xee\x01 \x01(\rR\ropenQuestions\x12\x15\n" +
 	"\x05items\x18\xef\x01 \x01(\x04R\x05items\x12(\n" +
-	"\x0fearlier_reasons\x18\xf0\x01 \x03(\tR\x0eearlierReasons\"\x99\x01\n" +
+	"\x0fearlier_reasons\x18\xf0\x01 \x03(\tR\x0eearlierReasons\x12\"\n" +
+	"\fwithheld_for\x18\xf2\x02 \x01(\tR\vwithheldFor\x12\x1b\n" +
+	"\berasable\x18\xf3\x02 \x01(\bR\berasable\"\x99\x01\n" +
 	"\vOutstanding\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +

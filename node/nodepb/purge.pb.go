@@ -257,6 +257,7 @@ type RecordPurge struct {
 	MovingItems            uint32                 `protobuf:"varint,248,opt,name=moving_items,json=movingItems,proto3" json:"moving_items,omitempty"`               // how many it has still to register; only from Show
 	InseparableItems       []string               `protobuf:"bytes,249,rep,name=inseparable_items,json=inseparableItems,proto3" json:"inseparable_items,omitempty"` // IDs of other items that it cannot register again, and that hold the purge up; only from Show
 	GivenUpItems           []string               `protobuf:"bytes,250,rep,name=given_up_items,json=givenUpItems,proto3" json:"given_up_items,omitempty"`           // IDs of such items that officers have let go with the record
+	Searches               []*PlaceSearch         `protobuf:"bytes,370,rep,name=searches,proto3" json:"searches,omitempty"`                                         // of the owner's data directory, oldest first
 	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                          // it counts at this node, and the registry does not have it yet
 	OnlyHere               bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`                        // after a restriction: this server has one that no other centre knows of yet
 	unknownFields          protoimpl.UnknownFields
@@ -534,6 +535,13 @@ func (x *RecordPurge) GetInseparableItems() []string {
 func (x *RecordPurge) GetGivenUpItems() []string {
 	if x != nil {
 		return x.GivenUpItems
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetSearches() []*PlaceSearch {
+	if x != nil {
+		return x.Searches
 	}
 	return nil
 }
@@ -852,7 +860,7 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x18\n" +
-	"\apreview\x18\x03 \x01(\bR\apreview\"\xd5\v\n" +
+	"\apreview\x18\x03 \x01(\bR\apreview\"\x90\f\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -899,7 +907,8 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"movedItems\x12\"\n" +
 	"\fmoving_items\x18\xf8\x01 \x01(\rR\vmovingItems\x12,\n" +
 	"\x11inseparable_items\x18\xf9\x01 \x03(\tR\x10inseparableItems\x12%\n" +
-	"\x0egiven_up_items\x18\xfa\x01 \x03(\tR\fgivenUpItems\x12\x19\n" +
+	"\x0egiven_up_items\x18\xfa\x01 \x03(\tR\fgivenUpItems\x129\n" +
+	"\bsearches\x18\xf2\x02 \x03(\v2\x1c.dengbei.node.v1.PlaceSearchR\bsearches\x12\x19\n" +
 	"\apending\x18\x9a\x03 \x01(\bR\apending\x12\x1c\n" +
 	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"~\n" +
 	"\tStaffWork\x12\x1c\n" +
@@ -964,6 +973,7 @@ var file_node_nodepb_purge_proto_goTypes = []any{
 	(*PurgeReport)(nil),         // 7: dengbei.node.v1.PurgeReport
 	(*CarrierDestruction)(nil),  // 8: dengbei.node.v1.CarrierDestruction
 	(*OtherCopy)(nil),           // 9: dengbei.node.v1.OtherCopy
+	(*PlaceSearch)(nil),         // 10: dengbei.node.v1.PlaceSearch
 }
 var file_node_nodepb_purge_proto_depIdxs = []int32{
 	5,  // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
@@ -972,22 +982,23 @@ var file_node_nodepb_purge_proto_depIdxs = []int32{
 	9,  // 3: dengbei.node.v1.RecordPurge.open_places:type_name -> dengbei.node.v1.OtherCopy
 	4,  // 4: dengbei.node.v1.RecordPurge.lost_work:type_name -> dengbei.node.v1.StaffWork
 	4,  // 5: dengbei.node.v1.RecordPurge.kept_work:type_name -> dengbei.node.v1.StaffWork
-	3,  // 6: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
-	0,  // 7: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
-	1,  // 8: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
-	0,  // 9: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
-	2,  // 10: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
-	2,  // 11: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
-	3,  // 12: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 13: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 14: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 15: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
-	7,  // 16: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
-	12, // [12:17] is the sub-list for method output_type
-	7,  // [7:12] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	10, // 6: dengbei.node.v1.RecordPurge.searches:type_name -> dengbei.node.v1.PlaceSearch
+	3,  // 7: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
+	0,  // 8: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
+	1,  // 9: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
+	0,  // 10: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
+	2,  // 11: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
+	2,  // 12: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
+	3,  // 13: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 14: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 15: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 16: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
+	7,  // 17: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
+	13, // [13:18] is the sub-list for method output_type
+	8,  // [8:13] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_purge_proto_init() }

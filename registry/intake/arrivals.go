@@ -192,6 +192,11 @@ func (q *Quarantine) UnfinishedBytes(id digest.Digest) (n int64) {
 	return n
 }
 
+// UnfinishedFiles returns what is here of a delivery that broke off.
+func (q *Quarantine) UnfinishedFiles(id digest.Digest) (fs.FS, error) {
+	return fs.Sub(q.root.FS(), id.Hex()+partSuffix)
+}
+
 func (q *Quarantine) unfinished(id digest.Digest) (Unfinished, error) {
 	u := Unfinished{ID: id}
 	f, err := q.root.Open(id.Hex() + partSuffix + "/" + arrivalsName)

@@ -13,6 +13,16 @@ import (
 // Erase removes all that the quarantine has of a submission, and of its unit's returned or refused ones that it corrects. It may be
 // repeated, also after a crash. The error matches [ErrBusy] while files of it arrive.
 func (q *Quarantine) Erase(id digest.Digest) error {
+	for _, id := range slices.Backward(append([]digest.Digest{id}, q.Corrected(id)...)) { // the one that names another goes after it
+		if err := q.erase(id); err != nil {
+			return fmt.Errorf("erase submission %s: %w", id.Hex(), err)
+		}
+	}
+	return nil
+}
+
+// Corrected returns the returned or refused submissions of its unit that a submission corrects, also through others, the newest first.
+func (q *Quarantine) Corrected(id digest.Digest) []digest.Digest {
 	chain := []digest.Digest{id}
 	for s, ok := q.Summary(id); ok; {
 		earlier, here := q.Summary(s.Corrects)
@@ -23,13 +33,7 @@ func (q *Quarantine) Erase(id digest.Digest) error {
 		}
 		chain, s = append(chain, earlier.ID), earlier
 	}
-
-	for _, id := range slices.Backward(chain) { // the one that names another goes after it
-		if err := q.erase(id); err != nil {
-			return fmt.Errorf("erase submission %s: %w", id.Hex(), err)
-		}
-	}
-	return nil
+	return chain[1:]
 }
 
 func (q *Quarantine) erase(id digest.Digest) error {

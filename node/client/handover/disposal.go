@@ -38,7 +38,7 @@ func DisposalPapers(divisions *registry.DivisionTable, d *nodepb.Disposal) (*app
 			x.Copies = append(x.Copies, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), Files: c.GetFiles(),
 				Bytes: c.GetSizeBytes(), Away: c.GetAway(), Locked: c.GetLocked(), LockedUntil: at(c.GetLockedUntilMillis()), Incomplete: c.GetIncomplete()})
 		}
-		x.CarrierPlaces = r.GetCarrierPlaces()
+		x.CarrierPlaces, x.Searches = r.GetCarrierPlaces(), Searches(r.GetSearches())
 		for _, c := range r.GetOtherCopies() {
 			x.Others = append(x.Others,
 				appraisal.OtherCopy{Kind: c.GetKind(), Subject: c.GetSubject(), Times: c.GetTimes(), LastAt: at(c.GetLastAtMillis())})

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/accession/remainder"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/accession/series"
@@ -27,6 +28,7 @@ import (
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
@@ -170,6 +172,10 @@ func (s *Services) BuildPipeline(p *Parts) {
 			return s.Imports.ImportedItems(ctx, rec)
 		},
 	})
+	s.Leftovers = leftover.New(leftover.Config{
+		Centre: c.Config.Centre, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
+		Exclusions: s.Exclusions, Quarantine: p.Quarantine,
+	})
 	s.Continuity = continuity.New(continuity.Config{
 		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Catalogue: s.Catalogue,
 		Lists: s.Lists, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted, SourceOf: importer.SourceOf,
@@ -180,7 +186,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 		CancelledWithImport: func(rec *registrypb.Record) bool { return s.Records.IsCancelledWithImport(rec) },
 	})
 	s.Amendments = amendment.New(amendment.Config{
-		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Continuity: s.Continuity,
+		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Continuity: s.Continuity, Leftovers: s.Leftovers,
 		Quarantine: p.Quarantine, Issuer: func(unit string) (string, error) { return s.Units.Issuer(unit) },
 	})
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
@@ -188,6 +194,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
 		Exclusions: s.Exclusions, Amendments: s.Amendments, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
 		Continuity: s.Continuity, Lists: s.Lists, UseNewKeys: func(ctx context.Context) error { return s.Recovery.UseNewKeys(ctx) },
+		Leftovers: s.Leftovers,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }
@@ -342,10 +349,14 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Quarantine: p.Quarantine, Witnessing: s.Witnessing,
 		ReadCopy: p.ReadLogbookCopy, Members: func() ([]string, error) { return MemberIDs(c.Ledger.State()) },
 	})
+	s.Remains = remains.New(remains.Config{
+		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Lists: s.Lists, Index: s.ItemIndex, ScanText: s.ScanText,
+		Quarantine: p.Quarantine, Leftovers: s.Leftovers,
+	})
 	s.Preservation = preservation.New(preservation.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
-		Files: s.FileLists, Units: s.Units, Lists: s.Lists, Quarantine: p.Quarantine,
+		Files: s.FileLists, Units: s.Units, Lists: s.Lists, Quarantine: p.Quarantine, Leftovers: s.Leftovers, Remains: s.Remains,
 		UnverifiedImport: func(ctx context.Context, rec *registrypb.Record) bool { return s.Imports.IsUnverified(ctx, rec) },
 	})
 	s.Corrections = correction.New(correction.Config{
@@ -364,7 +375,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
 		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
 		Preservation: s.Preservation, Exclusions: s.Exclusions, ScanText: s.ScanText, ForgetCarriers: s.Offsite.ForgetCarriers,
-		Continuity: s.Continuity, Remainders: remainders,
+		Continuity: s.Continuity, Remainders: remainders, Leftovers: s.Leftovers, Remains: s.Remains,
 		CarryOpenings: func(ctx context.Context, blocked, later *registrypb.Record) error {
 			return s.Openings.Carry(ctx, blocked, later)
 		},

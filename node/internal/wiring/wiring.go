@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
@@ -25,6 +26,7 @@ import (
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
@@ -139,6 +141,7 @@ type Services struct {
 	Lists      *itemlist.Lists
 	FileLists  *filelist.Lists
 	Exclusions *exclusion.Service
+	Leftovers  *leftover.Service
 	Continuity *continuity.Service
 	Amendments *amendment.Service
 	Pipeline   *ingest.Pipeline
@@ -178,6 +181,7 @@ type Services struct {
 	Rescan         *rescan.Service
 	Imports        *importer.Service
 	Rollbacks      *rollback.Service
+	Remains        *remains.Service
 	Preservation   *preservation.Service
 	Guard          *guard.Service
 	Purge          *purge.Service

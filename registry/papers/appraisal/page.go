@@ -89,14 +89,18 @@ type Release struct {
 
 	CarrierPlaces map[string]string // of Carriers, by number
 	Others        []OtherCopy
+	Searches      paper.Searches // of the owner's data directory
 }
 
-// OtherCopy may have destroyed content, and is beyond the reach of the order. It keeps a certificate open only through an incomplete [Copy].
+// OtherCopy may have destroyed content, and is beyond the reach of the order. It keeps a certificate open through an incomplete [Copy],
+// or if its kind is unknown_media, submission or store.
 type OtherCopy struct {
 	Kind, Subject string
 	Times         uint32
 	LastAt        time.Time
 }
+
+func openKinds() []string { return []string{"unknown_media", "submission", "store"} }
 
 // DestroyedCarrier is what two witnesses have stated about a carrier.
 type DestroyedCarrier struct {
@@ -259,7 +263,7 @@ func (p page) Scope() string {
 func (p page) Left() bool {
 	return slices.ContainsFunc(p.P.Releases, func(r Release) bool {
 		return len(r.Carriers) > 0 || slices.ContainsFunc(r.DestroyedCarriers, func(c DestroyedCarrier) bool { return c.Lost }) ||
-			slices.ContainsFunc(r.Others, func(c OtherCopy) bool { return c.Kind == "unknown_media" }) ||
+			slices.ContainsFunc(r.Others, func(c OtherCopy) bool { return slices.Contains(openKinds(), c.Kind) }) ||
 			slices.ContainsFunc(r.Copies, func(c Copy) bool { return c.DeletedAt.IsZero() })
 	})
 }

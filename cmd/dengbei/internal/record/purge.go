@@ -194,6 +194,8 @@ func (v purgeView) text(w io.Writer) {
 			"untraced":       "the record was not found in full in this repository, because files are lost",
 			"unlisted_packs": "keeps files that no backup lists, as after a revert",
 			"volume":         "no order reaches this volume: people must destroy what is on it",
+			"submission":     "the submission with this receipt number has it: turn it down if it waits, then erase it with `dengbei submission refuse`",
+			"store":          "this part of the data directory may have it, and is searched again",
 			"unknown_media":  "the reports on media from these days cannot be read: recover the key, or check each of those media",
 		}[c.Kind])
 	}

@@ -9,6 +9,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/continuity"
+	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
@@ -28,6 +29,7 @@ type Config struct {
 	Outbox     *ledger.Outbox
 	Continuity *continuity.Service
 	Quarantine *intake.Quarantine
+	Leftovers  *leftover.Service
 	Issuer     func(unit string) (string, error) // the officer who has issued a unit's first key, or ""
 }
 

@@ -73,6 +73,12 @@ func (s *Service) amendedBySubmission(ctx context.Context, id digest.Digest) (al
 	} else if err != nil {
 		return nil, err
 	}
+	if hold, err := s.c.Leftovers.HoldOn(id); hold != nil {
+		return nil, hold.Why().Wrap(registry.ErrBlocked)
+	} else if err != nil {
+		return nil, err
+	}
+
 	// Nothing is parsed or quoted before the inspection has passed it: it may be classified.
 	waits := slices.Contains([]intake.Phase{intake.Inspected, intake.Accepted, intake.Snapshotted}, state.Phase)
 	if !waits || state.Inspection == string(fournature.Fail) || state.Inspection == string(fournature.Pending) && !s.asksOnlyAboutItems(id) {

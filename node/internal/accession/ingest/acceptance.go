@@ -69,6 +69,9 @@ func (d *Pipeline) accept(id digest.Digest, sub *intake.Submission, officer stri
 		report := d.storedReport(id)
 		return cmp.Or(report, &fournature.Report{})
 	})}
+	if err := d.notWithheld(id, rpc.ErrState); err != nil {
+		return err
+	}
 	if err := d.checkKeptOut(ctx, a); err != nil {
 		return err
 	}

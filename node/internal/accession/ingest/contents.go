@@ -46,7 +46,7 @@ func (s *Service) contentsOf(ctx context.Context, id digest.Digest, v *nodepb.Su
 		c.Add(it)
 		c.AddRow(it, recordinfo.TitleWithheld(it))
 	}
-	if !Readable(v) || s.EachItem(ctx, id, add) != nil {
+	if !Readable(v) || s.NotBlocked(id) != nil || s.EachItem(ctx, id, add) != nil {
 		return nil, nil
 	}
 	return c, nil

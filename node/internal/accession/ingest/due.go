@@ -18,11 +18,16 @@ import (
 func (s *Service) DueSubmissions(ctx context.Context) []*nodepb.DueItem {
 	items := map[[2]string]*nodepb.DueItem{}
 	add := func(kind string, text *message.Message, sub intake.Summary, since, until time.Time) {
+		title, isTask := s.taskTitle(&sub)
+		if !isTask {
+			return
+		}
+
 		item := items[[2]string{kind, sub.Registrant}]
 		if item == nil {
 			items[[2]string{kind, sub.Registrant}] = call.Remind(&nodepb.DueItem{
 				Kind: kind, Subject: sub.Registrant, Count: 1, SinceMillis: since.UnixMilli(), UntilMillis: call.MillisOf(until),
-				Target: sub.ID.Hex(), Title: s.titles.of(sub.ID, func() string { return s.quarantine.Title(sub.ID) }),
+				Target: sub.ID.Hex(), Title: title,
 			}, text)
 			return
 		}

@@ -21,6 +21,7 @@ import (
 	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/inspection"
@@ -72,6 +73,7 @@ type Pipeline struct {
 	files      *filelist.Lists
 	lists      *itemlist.Lists
 	exclusions *exclusion.Service
+	leftovers  *leftover.Service
 	amendments *amendment.Service
 	continuity *continuity.Service
 	restricted func() bool
@@ -142,6 +144,7 @@ type PipelineConfig struct {
 	Files        *filelist.Lists
 	Lists        *itemlist.Lists
 	Exclusions   *exclusion.Service
+	Leftovers    *leftover.Service // may be nil
 	Amendments   *amendment.Service
 	Continuity   *continuity.Service // may be nil
 	Quarantine   *intake.Quarantine
@@ -162,6 +165,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
 		exclusions: c.Exclusions, amendments: c.Amendments, continuity: c.Continuity, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
 		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{}, lists: c.Lists, useNewKeys: c.UseNewKeys,
+		leftovers: c.Leftovers,
 	}
 	if c.Node.Viewer.Tesseract != "" {
 		d.OCR = c.OCR

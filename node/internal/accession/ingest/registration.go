@@ -118,7 +118,7 @@ type Accepted struct {
 func (d *Pipeline) NextBatch(ctx context.Context) (class string, ready []Accepted) {
 	now := time.Now()
 	maps.DeleteFunc(d.backClasses, func(_ string, until time.Time) bool { return !now.Before(until) })
-	due := d.withoutExposed(ctx, d.Due(intake.Filter{Phases: []intake.Phase{intake.Accepted}}))
+	due := d.withoutExposed(ctx, d.withoutWithheld(d.Due(intake.Filter{Phases: []intake.Phase{intake.Accepted}})))
 	ofUnits := slices.DeleteFunc(slices.Clone(due), func(s intake.Summary) bool { return recordinfo.Importing(&s) })
 	if class, ready = d.batchOf(ctx, ofUnits); len(ready) > 0 {
 		return class, ready

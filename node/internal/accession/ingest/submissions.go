@@ -604,8 +604,12 @@ func (s SubmissionsServer) Decide(ctx context.Context, req *nodepb.DecideRequest
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.shown(ctx, id); err != nil {
+	before, err := s.shown(ctx, id)
+	if err != nil {
 		return nil, err
+	}
+	if before.GetErasable() && req.GetVerdict() == "refuse" {
+		return s.eraseRefused(id, before, caller, req.GetReasons())
 	}
 	terms := Terms{s.info.OfficerName(ctx), req.GetAcknowledgement(), req.GetRequireAcknowledgement(), req.GetSameItems()}
 	if err := s.pipeline.DecideOn(terms, id, req.GetVerdict(), caller, req.GetReasons()); err != nil {

@@ -72,7 +72,7 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 	}
 	v.Title = s.titles.of(id, func() string { return s.quarantine.Title(id) })
 	if st.Phase != intake.Registered {
-		return v, nil
+		return v, s.blankWithheld(v, &st)
 	}
 	return v, s.promises(v, id)
 }
@@ -351,7 +351,7 @@ func (s SubmissionsServer) Show(ctx context.Context, req *nodepb.ShowSubmissionR
 	if err := s.checkLostBlock(ctx, id); err != nil && (req.GetPackages() || req.GetForPrinting()) {
 		return nil, err
 	}
-	if v.GetOutstanding() != nil {
+	if v.GetOutstanding() != nil && s.NotBlocked(id) == nil {
 		gaps, err := s.quarantine.Lacking(ctx, id)
 		if err != nil {
 			return nil, err
@@ -411,6 +411,7 @@ func (s *Service) packages(ctx context.Context, id digest.Digest) (out []*nodepb
 }
 
 // NotBlocked returns an error matching [registry.ErrBlocked] if a record of a submission is blocked or purged, or that of the items of a waiting scan.
+// It does so too for a submission that is withheld.
 func (s *Service) NotBlocked(id digest.Digest) error {
 	state := s.ledger.State()
 	for _, authority := range state.Kept(s.cfg.Centre) {
@@ -418,7 +419,10 @@ func (s *Service) NotBlocked(id digest.Digest) error {
 			return err
 		}
 	}
-	return s.pipeline.notScanOfBlocked(id)
+	if err := s.pipeline.notScanOfBlocked(id); err != nil {
+		return err
+	}
+	return s.pipeline.notWithheld(id, registry.ErrBlocked)
 }
 
 // ReportPiece is how much of an inspection report one message carries.

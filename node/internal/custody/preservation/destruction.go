@@ -208,6 +208,9 @@ func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
 		if err := d.sealSharing(ctx, unsearched); err != nil {
 			return nil, fmt.Errorf("look for other records with the same files: %w", err)
 		}
+		if err := d.Service.leftovers.Seal(ctx, d.Order, d.losses()...); err != nil {
+			return nil, err
+		}
 		if err := d.keepLists(ctx, maxListsBytes); err != nil {
 			return nil, err
 		}

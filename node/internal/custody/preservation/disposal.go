@@ -513,6 +513,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 	if d, err = s.ledger.State().Disposal(s.cfg.Centre, x.ID); err != nil {
 		return nil, err
 	}
+	s.searchRemains(ctx, d)
 	v, err := s.view(ctx, d)
 	if err == nil {
 		v.WaitsFor = waits

@@ -41,6 +41,9 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	if r.Copies, err = s.deleted(holders, open); err != nil {
 		return nil, err
 	}
+	if err := s.addSearches(r, x); err != nil {
+		return nil, err
+	}
 	silent, err := s.undeleted(repository, holders)
 	if err != nil {
 		return nil, err

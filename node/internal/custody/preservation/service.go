@@ -9,6 +9,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/leftover"
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/records"
@@ -45,6 +47,8 @@ type Config struct {
 	Files        *filelist.Lists
 	Units        *units.Service
 	Lists        *itemlist.Lists
+	Leftovers    *leftover.Service
+	Remains      *remains.Service
 
 	UnverifiedImport func(context.Context, *registrypb.Record) bool // reports that release 0.4 may have misread its terms
 }
@@ -67,6 +71,8 @@ type Service struct {
 	files     *filelist.Lists
 	units     *units.Service
 	lists     *itemlist.Lists
+	leftovers *leftover.Service
+	remains   *remains.Service
 
 	quarantine       *intake.Quarantine
 	unverifiedImport func(context.Context, *registrypb.Record) bool
@@ -86,6 +92,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
 		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists, quarantine: c.Quarantine, unverifiedImport: c.UnverifiedImport,
+		leftovers: c.Leftovers, remains: c.Remains,
 		inspected: throughput.Open(c.Node, c.Log, "inspection", c.Node.Preservation.Every),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
@@ -178,6 +179,9 @@ func (e *eraser) confirm(ctx context.Context, p *registrypb.Purge) (bool, error)
 	if holds, err := e.stillHeld(ctx, seq); holds || err != nil {
 		return false, err
 	}
+	if err := e.search(ctx, p); err != nil {
+		return false, err
+	}
 	rec, errRecord := state.RecordBySeq(seq)
 	network, errNetwork := state.Network()
 	keys, errKeys := e.c.Keys.Signing()
@@ -198,6 +202,18 @@ func (e *eraser) confirm(ctx context.Context, p *registrypb.Purge) (bool, error)
 	c.Signature = ed25519.Sign(keys.Receipt, registry.PurgeStatement(network.GetOrigin(), c))
 	_, err = e.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ConfirmPurge{ConfirmPurge: c}})
 	return err == nil, err
+}
+
+// search has the owner search its data directory. A purge never waits for an upgrade: the job of package remains registers the result then.
+func (e *eraser) search(ctx context.Context, p *registrypb.Purge) error {
+	orders, err := e.c.Ledger.State().PurgeOrders(p)
+	if err != nil {
+		return err
+	}
+	if _, err := e.c.Remains.Search(ctx, orders[len(orders)-1]); !ledger.Waits(err) {
+		return err
+	}
+	return nil
 }
 
 // exportsSince returns when registry snapshots were exported here, by the audit log.

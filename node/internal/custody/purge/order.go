@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
@@ -218,6 +219,9 @@ func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *reg
 	}
 	c.Records = []*registrypb.ReleasedRecord{{Seq: rec.GetSeq(), Signature: signature}}
 	if c.Sealed, err = s.sealSharing(ctx, p, rec, damaged); err != nil {
+		return err
+	}
+	if err := s.c.Leftovers.Seal(ctx, c, leftover.LossBy(p, rec)); err != nil {
 		return err
 	}
 	c.Terms.Purge.Texts, err = s.quotingTexts(ctx, rec)

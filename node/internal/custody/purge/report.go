@@ -57,6 +57,9 @@ func (r *report) HasUnknownMedia() bool {
 	return preservation.OpenPlaces(r.Purge.GetOpenPlaces()).HasUnknownMedia()
 }
 
+// Searches returns those of the owner's data directory.
+func (r *report) Searches() page.Searches { return handover.Searches(r.Purge.GetSearches()) }
+
 // Exports lists the registry snapshots that centres have exported.
 func (r *report) Exports() (all []string) {
 	for _, c := range r.Centres {

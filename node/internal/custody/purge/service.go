@@ -15,8 +15,10 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/internal/accession/continuity"
 	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/accession/remainder"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
@@ -61,6 +63,8 @@ type Config struct {
 	Preservation *preservation.Service
 	Continuity   *continuity.Service
 	Remainders   *remainder.Service
+	Leftovers    *leftover.Service
+	Remains      *remains.Service
 
 	// CarryOpenings gives a later record, such as a remainder, the decisions on opening that its items have from a blocked one.
 	CarryOpenings  func(ctx context.Context, blocked, later *registrypb.Record) error

@@ -110,6 +110,7 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 			centres.noteCopy(s.c.ServerID, c)
 		}
 		open.Add(shown.GetOtherCopies()...)
+		v.Searches = shown.GetSearches() // those of the last order, which names the record
 		v.Carriers = append(v.Carriers, shown.GetCarriers()...)
 		for _, d := range shown.GetDestroyedCarriers() {
 			if !slices.ContainsFunc(v.GetDestroyedCarriers(), func(known *nodepb.CarrierDestruction) bool { return known.GetNumber() == d.GetNumber() }) {

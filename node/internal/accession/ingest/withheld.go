@@ -1,0 +1,88 @@
+package ingest
+
+import (
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/status/message"
+	"dengbei/registry/intake"
+)
+
+// An unregistered submission that has a blocked or purged item is withheld; package leftover says which. It shows only how far it is, and
+// officers can only turn it down.
+
+// notWithheld returns an error matching kind for a submission that is withheld.
+func (d *Pipeline) notWithheld(id digest.Digest, kind error) error {
+	hold, err := d.leftovers.HoldOn(id)
+	if hold != nil {
+		return hold.Why().Wrap(kind)
+	}
+	return err
+}
+
+// withoutWithheld takes back the acceptance of the submissions that are withheld, and returns the others.
+func (d *Pipeline) withoutWithheld(due []intake.Summary) []intake.Summary {
+	return slices.DeleteFunc(due, func(sub intake.Summary) bool {
+		if recordinfo.IsScan(sub.Batch) || recordinfo.IsConversion(sub.Batch) { // they follow the blocks of their originals
+			return false
+		}
+
+		hold, err := d.leftovers.HoldOn(sub.ID)
+		if hold != nil {
+			err = d.SetState(sub.ID, func(s *intake.State) error {
+				if s.Phase == intake.Accepted {
+					s.Phase, s.Report, s.Inspection, s.DecidedBy, s.OfficerOnly = intake.Received, digest.Digest{}, "", "", true
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			d.setBack(sub.ID, err)
+		}
+		return hold != nil || err != nil
+	})
+}
+
+// blankWithheld takes out of a view what may name the item, and says why. Reasons that were given during the block are meant for the unit.
+func (s *Service) blankWithheld(v *nodepb.Submission, st *intake.State) error {
+	v.Erasable = s.pipeline.leftovers.IsErasable(st.ID)
+	hold, err := s.pipeline.leftovers.HoldOn(st.ID)
+	if hold == nil {
+		return err
+	}
+
+	v.WithheldFor, v.Title, v.EarlierReasons = hold.Record, "", nil
+	v.LastError, v.LastErrorParts = hold.Why().Text, rpc.PartsOf(hold.Why())
+	if st.ChangedAt.Before(hold.Since) {
+		v.Reasons = nil
+	}
+	return nil
+}
+
+// taskTitle returns the title for the task about a submission. Nobody is asked to send again what was returned before its block.
+func (s *Service) taskTitle(sub *intake.Summary) (title string, isTask bool) {
+	hold, err := s.pipeline.leftovers.HoldOn(sub.ID)
+	if hold == nil && err == nil {
+		return s.titles.of(sub.ID, func() string { return s.quarantine.Title(sub.ID) }), true
+	}
+	return "", hold == nil || sub.Phase != intake.Returned || sub.ChangedAt.After(hold.Since)
+}
+
+// eraseRefused erases a submission that keeps a paper open, when an officer refuses it although it is turned down already. It returns its last view.
+func (s *Service) eraseRefused(id digest.Digest, v *nodepb.Submission, officer identity.Subject, reasons []string) (*nodepb.Submission, error) {
+	if len(reasons) == 0 {
+		return nil, message.New("decision.no_reason").Wrap(rpc.ErrInvalid)
+	}
+	if err := s.pipeline.leftovers.Erase(id); err != nil {
+		return nil, err
+	}
+
+	s.pipeline.announce()
+	v.State, v.Reasons, v.DecidedBy = recordinfo.PhaseName(intake.Refused), reasons, officer.String()
+	v.LastError, v.LastErrorParts = "", nil
+	return v, nil
+}

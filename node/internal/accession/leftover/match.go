@@ -1,0 +1,158 @@
+package leftover
+
+import (
+	"context"
+	"io"
+	"io/fs"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/store/storage"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/intake"
+)
+
+// likeness is what a submission has of some content.
+type likeness struct {
+	hasFile      bool // of an item that goes
+	hasNeighbour bool // a file of another item of its record
+	hasName      bool // the code of an item that goes, or the path of one of its files
+
+	hasOtherContent bool // which the records have in no version
+}
+
+// fateOf returns what an order for some content does to a submission, or "" if that has nothing of it. With an error, the answer goes
+// by what could be read.
+func (s *Service) fateOf(ctx context.Context, c *content, sub *intake.Summary, unpack bool) (fate, error) {
+	like, err := s.compare(ctx, c, sub, unpack)
+	goesAnyway, corrected := c.corrected[sub.ID]
+	sameUnit := c.units[sub.Registrant]
+
+	// A name alone proves nothing, since many units number their records from 1.
+	hasItem := like.hasFile || sameUnit && like.hasName && (like.hasNeighbour || corrected)
+	switch {
+	case !hasItem && !goesAnyway:
+		return "", err
+	case !isTurnedDown(sub):
+		return free, err
+	case corrected, sameUnit && !like.hasOtherContent && err == nil:
+		return erase, err
+	case sub.Freed && !c.purge: // a disposal leaves descriptions, as it leaves that of the record
+		return "", err
+	case sameUnit:
+		return free, err
+	}
+	return keep, err
+}
+
+func (s *Service) compare(ctx context.Context, c *content, summary *intake.Summary, unpack bool) (like likeness, _ error) {
+	if summary.Freed && s.c.Quarantine.DescriptionBytes(summary.ID) == 0 { // a recovery has brought back only its state
+		return like, nil
+	}
+	var sub *intake.Submission
+	err := s.c.Quarantine.Recall(ctx, summary.ID, func(described *intake.Submission) error {
+		sub = described // so that others can read theirs while its archives are unpacked
+		return nil
+	})
+	if err != nil {
+		return like, err
+	}
+
+	copies, total := map[digest.Digest]int{}, 0
+	for n := range sub.Records {
+		sameCodes, failed := s.compareCodes(c, summary.ID, n, &like)
+		if failed != nil {
+			err = failed
+		}
+
+		for _, f := range sub.Records[n].Files {
+			// Under the same path, a catalogue is an earlier version. An item's file is one only if the codes agree.
+			goes, isItem := c.paths[f.Path]
+			isVersion := c.recordPaths[f.Path] && (!isItem || sameCodes)
+			like.hasName = like.hasName || goes
+			like.hasOtherContent = like.hasOtherContent || !c.recordFiles[f.SHA256] && !isVersion
+
+			sums := []digest.Digest{f.SHA256}
+			if unpack && !summary.Freed && delivery.MayDescribe(f) {
+				members, failed := exclusion.MembersOf(ctx, f, func(path string) (io.ReadCloser, error) { return s.c.Quarantine.Open(summary.ID, n, path) })
+				if failed != nil && !storage.IsNotExist(failed) {
+					err = failed
+				}
+				for _, m := range members {
+					sums = append(sums, m.Sum)
+				}
+			}
+
+			for _, sum := range sums {
+				if _, known := c.files[sum]; known {
+					copies[sum]++
+				}
+			}
+			total += len(sums)
+		}
+	}
+
+	for sum, count := range copies {
+		seen := &like.hasNeighbour
+		if c.files[sum] {
+			seen = &like.hasFile
+		}
+		if count == total { // copies of a file alone never make it common
+			count = 0
+		}
+		*seen = *seen || !s.c.Exclusions.IsCommon(ctx, sum, count)
+	}
+	return like, err
+}
+
+// compareCodes reports whether a submitted record has codes, and none that the content lacks. They are known from its inspection until its
+// files are deleted.
+func (s *Service) compareCodes(c *content, id digest.Digest, record int, like *likeness) (same bool, _ error) {
+	codes, err := s.c.Quarantine.Codes(id, record)
+	same = len(codes) > 0
+	for _, code := range codes {
+		goes, known := c.codes[codeKey(code)]
+		like.hasName, same = like.hasName || goes, same && known
+	}
+	like.hasOtherContent = like.hasOtherContent || len(codes) > 0 && !same
+	return same, err
+}
+
+// fateOfUnfinished is [Service.fateOf] for a delivery that broke off. It has no description yet, so its files are read.
+func (s *Service) fateOfUnfinished(ctx context.Context, c *content, u intake.Unfinished) (found fate, _ error) {
+	files, err := s.c.Quarantine.UnfinishedFiles(u.ID)
+	if err != nil {
+		return "", err
+	}
+
+	err = fs.WalkDir(files, ".", func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		if info, err := e.Info(); err != nil || !c.sizes[info.Size()] {
+			return err
+		}
+
+		sum, err := sumOf(files, path)
+		if err != nil || !c.files[sum] || s.c.Exclusions.IsCommon(ctx, sum, 0) {
+			return err
+		}
+		if found = keep; c.units[u.Registrant] { // it has no receipt, and its sender starts again
+			found = erase
+		}
+		return fs.SkipAll
+	})
+	return found, err
+}
+
+func sumOf(files fs.FS, path string) (digest.Digest, error) {
+	f, err := files.Open(path)
+	if err != nil {
+		return digest.Digest{}, err
+	}
+	defer f.Close()
+
+	sum := digest.SHA256.New()
+	_, err = io.Copy(sum, f)
+	return digest.FromHash(digest.SHA256, sum), err
+}
