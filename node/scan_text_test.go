@@ -86,6 +86,14 @@ func (w *orderNetwork) wantLocal(t *testing.T, text string, want bool) {
 	}
 }
 
+// followOrders lets the index drop what was destroyed, and the owner search again. Until then the index keeps a certificate open.
+func (w *orderNetwork) followOrders(t *testing.T, ocr *servicetest.OCR) {
+	t.Helper()
+	w.Indexed(t, ocr.Service)
+	_, err := w.Remains.Job().Run(t.Context())
+	fixture.Must(t, err)
+}
+
 func TestScansAreFoundAfterARecoveryWithoutOCR(t *testing.T) {
 	t.Parallel()
 	w := newOrderNetwork(t)
@@ -125,7 +133,9 @@ func TestDeletionReachesRecognisedText(t *testing.T) {
 			t.Errorf("%d pages were read; want the same file once", ocr.Pages)
 		}
 
-		destroy(t, w, records[0])().names(t)
+		paper := destroy(t, w, records[0])
+		w.followOrders(t, ocr)
+		paper().names(t)
 		destroy(t, w, records[3])
 		fixture.Must(t, ocr.DropDestroyedText(t.Context()))
 		w.wantStored(t, "欧阳明", false)
@@ -316,7 +326,8 @@ func TestTextThatCannotBeTracedKeepsThePaperOpen(t *testing.T) {
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
 		w := newOrderNetwork(t)
 		rec := w.scans(t, "欧阳明")[0]
-		w.WithOCR().BackUp(t)
+		ocr := w.WithOCR()
+		ocr.BackUp(t)
 		own, err := w.base.Repos.Registered(t.Context(), fixture.Owned)
 		fixture.Must(t, err)
 
@@ -332,7 +343,9 @@ func TestTextThatCannotBeTracedKeepsThePaperOpen(t *testing.T) {
 		}
 		w.declareLost(t, fixture.Owned, slices.Sorted(slices.Values(lost)))
 
-		destroy(t, w, rec)().names(t, "untraced "+fixture.Owned)
+		paper := destroy(t, w, rec)
+		w.followOrders(t, ocr)
+		paper().names(t, "untraced "+fixture.Owned)
 	})
 }
 
