@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -191,11 +192,43 @@ func TestAnEarlierVersionThatCannotBeDestroyedIsNamedAndStaysIn(t *testing.T) {
 		return err
 	}))
 	wantEqual(t, "the readable set", wordsIn(strings.Join(onSet, " "), "移交.zip", "b.txt"), "b.txt")
-	v.wantRemnantExplained(first.GetNumber(), "data/移交.zip")
+	v.wantRemnantExplained(first.GetNumber(), "data/移交.zip", "未写入本套")
+}
+
+func TestAContainerWithADestroyedItemStaysInAlthoughItHasOneInForce(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	v := newVault(t)
+	d := newItemDesk(t, v.Centre)
+	first := d.Listed("table", servicetest.Zipped(t, amendedTable("J-1,招工,a.txt", "J-2,调资,b.txt")))
+	d.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: first.GetNumber()}, amendedTable("J-1,招工,a.txt"))
+	d.ListItems(t)
+	d.Catalogued(t)
+	d.Destroy(d.idOf("J-1"))
+
+	d.Permit(t, "unit")
+	given := &servicetest.Received{Ctx: d.Caller(t, "custodian", identity.Custodian)}
+	err := retrieval.UsesServer{Service: d.Retrieval}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{first.GetNumber()}}}, given)
+	wantEqual(t, "the way on", wordsIn(fmt.Sprint(err), "dengbei item get"), "dengbei item get")
+	wantEqual(t, "what a restore gives", given.Payload(), "no data/移交.zip "+rpc.ReasonOf(rpc.ErrDenied))
+
+	d.Certify(t)
+	v.fill("r", 0)
+	var members []string
+	must(t, filepath.WalkDir(v.dir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() && strings.Contains(path, "移交.zip") {
+			content, err := os.ReadFile(path)
+			members = append(members, string(content))
+			return err
+		}
+		return err
+	}))
+	wantEqual(t, "what the set has of the container", strings.Join(members, " "), "b.txt的正文")
+	v.wantRemnantExplained(first.GetNumber(), "data/移交.zip", `href="members/`)
 }
 
 // wantRemnantExplained verifies the folder of a record on the readable set, which lacks one file.
-func (v *vault) wantRemnantExplained(number, absent string) {
+func (v *vault) wantRemnantExplained(number, absent, onPage string) {
 	t := v.t
 	folders, _ := filepath.Glob(filepath.Join(v.dir, "*/data/records/*", number))
 	read := func(name string) []byte {
@@ -217,7 +250,7 @@ func (v *vault) wantRemnantExplained(number, absent string) {
 	report, err = certificate.VerifyFiles(t.Context(), verified, bag)
 	must(t, err)
 	wantEqual(t, "it holds without the order", report.Holds(), false)
-	wantEqual(t, "its page", wordsIn(string(read("index.html")), "未写入本套", `href="bag/data/%`), "未写入本套")
+	wantEqual(t, "its page", wordsIn(string(read("index.html")), onPage, `href="bag/data/%`), onPage)
 
 	widened := bytes.Replace(read("order.txt"), []byte(`"remnants":[[1,1]]`), []byte(`"remnants":[[1,2]]`), 1)
 	wantErrors(t, []refusal{{"an order with a further line", errorOf(certificate.VerifyOrder(widened, policy, verified)), certificate.ErrRefused}})

@@ -41,11 +41,11 @@ func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodep
 				certificate.Destruction{Appraisal: hex.EncodeToString(v.GetAppraisal()), At: registry.FormatTime(at), Items: v.GetOrdinals()})
 		}
 	}
-	remnants, err := s.lists.RemnantFiles(ctx, rec)
+	remnants, err := s.lists.Remnants(ctx, rec)
 	if err != nil {
 		return nil, err
 	}
-	if len(order.Destructions)+len(remnants) == 0 {
+	if len(order.Destructions)+len(remnants.Files) == 0 {
 		return nil, fmt.Errorf("no item of record %s was destroyed: %w", rec.GetNumber(), rpc.ErrState)
 	}
 	bag, err := s.repos.OpenReadableBag(ctx, rec)
@@ -61,7 +61,7 @@ func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodep
 		if line++; destroyed[path] {
 			order.AddLine(line)
 			reply.Files++
-		} else if remnants[path] {
+		} else if remnants.Files[path] {
 			order.AddRemnant(line)
 		}
 	})

@@ -22,6 +22,7 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/dispatch"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/units"
@@ -694,9 +695,9 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 		if err == nil {
 			withheld, err = s.withheld(ctx, rec)
 		}
-		var remnants map[string]bool
+		var remnants itemlist.Remnants
 		if err == nil {
-			remnants, err = s.lists.RemnantFiles(ctx, rec)
+			remnants, err = s.lists.Remnants(ctx, rec)
 		}
 		var part fondsPart
 		if err == nil {
@@ -732,7 +733,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			case !isPayload:
 			case listed == nil:
 				f.Err = fmt.Errorf("is not in the lists that the certificate commits to: %w", digest.ErrMismatch)
-			case remnants[name]: // it is named below
+			case remnants.Files[name]: // it is named below
 				return nil
 			default:
 				listed.seen = true
@@ -765,7 +766,9 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 		destroyed, _ := bag.Destroyed(ctx) // without a readable note they count as lost, and so does the note
 		for _, name := range slices.Sorted(maps.Keys(sums)) {
 			why := absent
-			if destroyed[name] || remnants[name] {
+			if len(remnants.Members[name]) > 0 { // that is a gap
+				why = message.New("restore.remnant_container", "record", rec.GetNumber()).Wrap(rpc.ErrDenied)
+			} else if destroyed[name] || remnants.Files[name] {
 				why = registry.ErrItemDestroyed
 			}
 			if x := sums[name]; !x.seen && part.wants(name) && g.wants(strings.TrimPrefix(name, BagPayload), x.sha256, x.sm3) &&

@@ -20,12 +20,10 @@ import (
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/offsite"
-	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
-	"dengbei/registry/intake"
 	"dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 	"dengbei/replication/carrier"
@@ -116,10 +114,9 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 		describeRestrictions(c, languages, &row)
 		replaced := c.ReplacedFiles()
 		for _, f := range it.Files {
-			stored := storedbag.PayloadDir + intake.StoredPath(cmp.Or(f.Container, f.Path))
-			target := url.URL{Path: "bag/" + r.names.of(stored)}
+			target := url.URL{Path: r.placeOf(f)}
 			row.Files = append(row.Files, fileLink{
-				link: link{f.FullPath(), target.EscapedPath()}, Replaced: !row.Replaced && slices.Contains(replaced, f), Remnant: r.remnants[stored],
+				link: link{f.FullPath(), target.EscapedPath()}, Replaced: !row.Replaced && slices.Contains(replaced, f), Remnant: target.Path == "",
 			})
 		}
 		if v.tradeSecret = v.tradeSecret || !visibility.Exportable(visibility.Item{}.With(id.Ordinal, it)); !it.Accompanying {

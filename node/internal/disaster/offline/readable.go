@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -17,11 +18,13 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/restored"
 	"dengbei/replication/carrier"
@@ -85,17 +88,34 @@ type readable struct {
 	names names
 	files []bagFile
 
-	remnants map[string]bool // see [itemlist.Lists.RemnantFiles]
+	remnants    itemlist.Remnants
+	memberNames names
 }
 
 type bagFile struct {
-	path string // as registered
-	node *repository.Node
-	sum  digest.Digest // zero for a tag file
+	path      string // as registered
+	sizeBytes int64
+	node      *repository.Node
+	sum       digest.Digest // zero for a tag file
+
+	member *item.File // in place of path, node and sum: it is taken out of a container that stays off the set
+}
+
+// placeOf returns where the set has a file of an item, in its record's folder. It is empty for a remnant.
+func (r *readable) placeOf(f item.File) string {
+	stored := itemlist.PathInBag(f)
+	switch {
+	case !r.remnants.Files[stored]:
+		return "bag/" + r.names.of(stored)
+	case slices.Contains(r.remnants.Members[stored], f):
+		return "members/" + r.memberNames.of(f.FullPath())
+	}
+	return ""
 }
 
 func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *readable, err error) {
 	r = &readable{rec: rec, names: names{map[string]string{}, map[string]bool{}}}
+	r.memberNames = names{map[string]string{}, map[string]bool{}}
 	if r.bag, err = m.c.Repositories.OpenBag(ctx, rec); err != nil {
 		return nil, err
 	}
@@ -107,12 +127,12 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	if err != nil {
 		return nil, err
 	}
-	if r.remnants, err = m.c.Lists.RemnantFiles(ctx, rec); err != nil {
+	if r.remnants, err = m.c.Lists.Remnants(ctx, rec); err != nil {
 		return nil, err
 	}
 	err = restore.Walk(ctx, r.bag.Check.Repo, r.bag.Root, func(name string, node *repository.Node, err error) error {
-		if name = strings.TrimPrefix(name, "/"); err == nil && node.Type == repository.TypeFile && !r.remnants[name] {
-			r.files = append(r.files, bagFile{name, node, sums[name]})
+		if name = strings.TrimPrefix(name, "/"); err == nil && node.Type == repository.TypeFile && !r.remnants.Files[name] {
+			r.files = append(r.files, bagFile{path: name, sizeBytes: int64(node.SizeBytes), node: node, sum: sums[name]})
 			r.names.of(name)
 			delete(sums, name)
 		}
@@ -121,8 +141,14 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	if err != nil {
 		return nil, filestore.Unreadable(err)
 	}
-	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] || r.remnants[name] }); len(sums) > 0 {
+	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] || r.remnants.Files[name] }); len(sums) > 0 {
 		return nil, fmt.Errorf("%d files are missing: %w", len(sums), rpc.ErrLost)
+	}
+
+	for _, container := range slices.Sorted(maps.Keys(r.remnants.Members)) {
+		for _, f := range r.remnants.Members[container] {
+			r.files = append(r.files, bagFile{sizeBytes: f.SizeBytes, member: &f})
+		}
 	}
 	return r, nil
 }
@@ -140,6 +166,9 @@ func (m *medium) papersOf(ctx context.Context, r *readable, view *recordView) ([
 	papers, err := m.laterPapers(ctx, r.rec)
 	var renamed []restored.Rename
 	for _, f := range r.files {
+		if f.member != nil {
+			continue
+		}
 		if name := r.names.of(f.path); name != f.path {
 			renamed = append(renamed, restored.Rename{Path: name, Registered: f.path})
 		}
@@ -179,12 +208,12 @@ func (m *medium) addReadable(ctx context.Context, rec *registrypb.Record, first 
 	fixed := m.disc() || m.capacity == int64(m.GetCapacityBytes()) // else the next drive may have more room
 	files, needed := r.files[min(first, uint64(len(r.files)-1)):], m.costOf(papers)
 	for _, f := range files {
-		if needed += m.cost(int64(f.node.SizeBytes)); m.costOf(papers)+m.cost(int64(f.node.SizeBytes)) > m.emptyRoom && fixed {
+		if needed += m.cost(f.sizeBytes); m.costOf(papers)+m.cost(f.sizeBytes) > m.emptyRoom && fixed {
 			return 0, errTooLarge
 		}
 	}
 	if needed > m.emptyRoom {
-		needed = m.costOf(papers) + m.cost(int64(files[0].node.SizeBytes))
+		needed = m.costOf(papers) + m.cost(files[0].sizeBytes)
 	}
 	if err := m.reserve(needed); err != nil {
 		return 0, err
@@ -192,7 +221,7 @@ func (m *medium) addReadable(ctx context.Context, rec *registrypb.Record, first 
 	folder := "data/" + folderOf(rec, itemOrders(rec)) + "/"
 	err = m.put(folder, papers...)
 	for i := 0; i < len(files) && err == nil; i++ {
-		if err = m.reserve(m.cost(int64(files[i].node.SizeBytes))); err == nil {
+		if err = m.reserve(m.cost(files[i].sizeBytes)); err == nil {
 			err = m.addFile(ctx, r, folder, files[i])
 		} else if errors.Is(err, errNoRoom) && i > 0 {
 			end = first + uint64(i)
@@ -208,9 +237,35 @@ func (m *medium) addReadable(ctx context.Context, rec *registrypb.Record, first 
 }
 
 func (m *medium) addFile(ctx context.Context, r *readable, folder string, f bagFile) error {
+	if f.member != nil {
+		return m.addMember(ctx, r, folder, *f.member)
+	}
+
 	sum, err := m.stream(folder+"bag/"+r.names.of(f.path), func(w io.Writer) error { return r.bag.Check.Dump(ctx, f.node, w) })
 	if err == nil && strings.HasPrefix(f.path, storedbag.PayloadDir) && sum != f.sum {
 		err = fmt.Errorf("a file differs from the certificate: %w", rpc.ErrLost)
+	}
+	return err
+}
+
+func (m *medium) addMember(ctx context.Context, r *readable, folder string, f item.File) error {
+	payload, err := m.c.Lists.OpenPayload(ctx, r.rec)
+	if err != nil {
+		return err
+	}
+	defer payload.Close()
+	content, err := payload.Open(f)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+
+	sum, err := m.stream(folder+r.placeOf(f), func(w io.Writer) error {
+		_, err := io.Copy(w, content)
+		return err
+	})
+	if err == nil && sum.Hex() != f.SHA256 {
+		err = fmt.Errorf("a file differs from its item's proof: %w", rpc.ErrLost)
 	}
 	return err
 }

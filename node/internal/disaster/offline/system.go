@@ -39,11 +39,11 @@ func (s *Service) laterPapers(ctx context.Context, rec *registrypb.Record) (pape
 		}
 		papers = append(papers, intake.TagFile{Name: "status.txt", Content: status})
 	}
-	remnants, err := s.c.Lists.RemnantFiles(ctx, rec)
+	remnants, err := s.c.Lists.Remnants(ctx, rec)
 	if err != nil {
 		return papers, err
 	}
-	if itemOrders(rec) > 0 || len(remnants) > 0 {
+	if itemOrders(rec) > 0 || len(remnants.Files) > 0 {
 		reply, err := s.c.Retrieval.ItemOrder(ctx, rec)
 		if err != nil {
 			return papers, err

@@ -7,33 +7,56 @@ import (
 
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
-// RemnantFiles returns by path in the bag the stored files of those items of a record whose newest versions are destroyed. No order
-// could take them, or none did up to release 0.6, and nothing gives them out. A file that an item in force has too is not among them.
-func (l *Lists) RemnantFiles(ctx context.Context, rec *registrypb.Record) (map[string]bool, error) {
+// Remnants is what a record stores of the items whose newest versions are destroyed. No order could take it, or none did up to
+// release 0.6, and nothing gives it out.
+type Remnants struct {
+	// Files has the paths in the bag. A file that an item in force has too is not among them, but a container with another such member is.
+	Files map[string]bool
+	// Members are the files of items in force that lie in those containers, by the container's path in the bag.
+	Members map[string][]item.File
+}
+
+// PathInBag returns that of a file, or of its container.
+func PathInBag(f item.File) string {
+	return storedbag.PayloadDir + intake.StoredPath(cmp.Or(f.Container, f.Path))
+}
+
+// Remnants returns those of a record.
+func (l *Lists) Remnants(ctx context.Context, rec *registrypb.Record) (Remnants, error) {
 	lineage := l.ledger.State().Lineage()
-	remnants := lineage.Remnants(rec)
-	if err := lineage.Err(); err != nil || len(remnants) == 0 {
-		return nil, err
+	ordinals := lineage.Remnants(rec)
+	if err := lineage.Err(); err != nil || len(ordinals) == 0 {
+		return Remnants{}, err
 	}
 
-	files, needed := map[string]bool{}, []string(nil)
+	var destroyed, inForce []item.File
+	isNeeded := map[string]bool{}
 	err := l.EachCurrent(ctx, rec, func(c *Current) error {
-		_, isRemnant := slices.BinarySearch(remnants, c.ID.Ordinal)
+		_, isRemnant := slices.BinarySearch(ordinals, c.ID.Ordinal)
 		for _, f := range c.Item.Files {
-			if path := storedbag.PayloadDir + intake.StoredPath(cmp.Or(f.Container, f.Path)); isRemnant {
-				files[path] = true
-			} else if c.InForce() {
-				needed = append(needed, path)
+			if isRemnant {
+				destroyed = append(destroyed, f)
+			} else if c.InForce() && !isNeeded[f.FullPath()] {
+				inForce, isNeeded[f.FullPath()] = append(inForce, f), true
 			}
 		}
 		return nil
 	})
 
-	for _, path := range needed {
-		delete(files, path)
+	x := Remnants{map[string]bool{}, map[string][]item.File{}}
+	for _, f := range destroyed {
+		if !isNeeded[f.FullPath()] {
+			x.Files[PathInBag(f)] = true
+		}
 	}
-	return files, err
+	for _, f := range inForce {
+		if path := PathInBag(f); x.Files[path] {
+			x.Members[path] = append(x.Members[path], f)
+		}
+	}
+	return x, err
 }
