@@ -160,7 +160,7 @@ func TestGuessedLinkPassesOnRestrictionsAlone(t *testing.T) {
 		want               []string
 	}{
 		{"a guess", false, false, []string{"A 合同 100 internal held other"}},
-		{"a guess that would drop a scan", true, false, []string{"A 简章 100 internal held a added", "A 合同 100 internal held other"}},
+		{"a guess that would drop a scan", true, false, []string{"A 合同 100 internal held other", "A0 简章 100 internal held a added"}},
 		{"a confirmed guess", true, true, []string{"A 简章 100 internal held other added"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -176,6 +176,10 @@ func TestGuessedLinkPassesOnRestrictionsAlone(t *testing.T) {
 			f.row("A").title, f.row("A").page = "合同", "other"
 			id := f.submit()
 			f.wantFindings(id, fournature.CodeItemGuessed, f.idOf("A"))
+			if tt.scanned && !tt.sameItems {
+				wantErrors(t, []refusal{{"two items with one code", f.accept(id, false), rpc.ErrState}})
+				f.correct("A", "档号=A0")
+			}
 			must(t, f.accept(id, tt.sameItems))
 			f.wantItems(append(tt.want, untouchedB, untouchedC)...)
 		})

@@ -11,6 +11,7 @@ import (
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/text/typed"
 )
 
 // Findings returns what an officer has to know of a continuation before she accepts it, the destroyed items first.
@@ -38,6 +39,19 @@ func (c *Continuation) Findings(record int) []fournature.ContinuedItem {
 		}
 	})
 	return append(destroyed, others...)
+}
+
+// Doubled returns an item that would stay in force beside a line with its code, only because nobody has confirmed that the two are one.
+func (c *Continuation) Doubled() (_ item.ID, found bool) {
+	for _, p := range c.Pairs {
+		if !p.Unsure || p.Replaces {
+			continue
+		}
+		if code := c.Lines[p.Line-1].Code; code != "" && typed.CodeKey(code) == typed.CodeKey(p.Current.Item.Code) {
+			return p.ID(), true
+		}
+	}
+	return item.ID{}, false
 }
 
 // Overruled returns the elements that a line has changed since its source's last word, and that stay as they were.

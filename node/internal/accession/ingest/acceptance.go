@@ -28,7 +28,7 @@ type acceptance struct {
 }
 
 // acceptAs is [Pipeline.accept] for an officer.
-func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, store func() error) error {
+func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, t Terms, store func() error) error {
 	switch s, err := d.quarantine.Load(id); { // the summary can lag behind the state that she was shown
 	case err != nil:
 		return err
@@ -56,6 +56,9 @@ func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, store fu
 		return err
 	}
 	if err := d.amendments.MayAccept(sub, officer); err != nil {
+		return err
+	}
+	if err := d.checkGuesses(id, sub, t); err != nil {
 		return err
 	}
 	return d.accept(id, sub, officer.String(), store)

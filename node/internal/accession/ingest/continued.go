@@ -53,6 +53,29 @@ func (d *Pipeline) checkReturning(ctx context.Context, a *acceptance) error {
 	return nil
 }
 
+// checkGuesses refuses to leave a guess unanswered if that would give a code two items, of which the new one lacks staff's pages.
+func (d *Pipeline) checkGuesses(id digest.Digest, sub *intake.Submission, t Terms) error {
+	if d.continuity == nil || t.SameItems {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), d.timeFor(sub))
+	defer cancel()
+
+	for i := range sub.Records {
+		if sub.Records[i].Amends == "" { // only an amendment continues an item in force
+			continue
+		}
+		c, err := d.continuity.Submitted(ctx, id, sub, i, false)
+		if err != nil {
+			return err
+		}
+		if doubled, found := c.Doubled(); found {
+			return message.New("decision.guess_unanswered", "item", doubled.String()).Wrap(rpc.ErrState)
+		}
+	}
+	return nil
+}
+
 func (d *Pipeline) mayReturn(a *acceptance, x fournature.ContinuedItem) error {
 	asked := a.duplicates()
 	isAsked := func(f fournature.Finding) bool {

@@ -57,7 +57,7 @@ func (d *Pipeline) DecideOn(t Terms, id digest.Digest, verdict string, officer i
 	defer d.confirming.Unlock()
 	store := func() error { return d.storeDecision(t, id, event, officer, reasons) }
 	if event == life.Accept {
-		return d.acceptAs(officer, id, store)
+		return d.acceptAs(officer, id, t, store)
 	}
 	return store()
 }
