@@ -87,6 +87,13 @@ func TestADestroyedItemIsImportedAgainOnlyByTwoOfficers(t *testing.T) {
 		"unchanged":          func(*holdings) {},
 		"with another code":  func(h *holdings) { h.recode(1, 7, "题名1号") },
 		"with another title": func(h *holdings) { h.recode(1, 7, "另一题名") },
+		"in another fonds": func(h *holdings) {
+			code := "Z9" + holdingCode(1)[strings.Index(holdingCode(1), "-"):]
+			folder := filepath.Dir(h.file(1))
+			must(h.t, os.Rename(folder, filepath.Join(filepath.Dir(folder), code)))
+			h.rows[1] = code + ",题名1号,示例县人民政府,19900305,30年,无\n"
+			h.changeTerms()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -120,6 +127,25 @@ func TestADestroyedItemIsImportedAgainOnlyByTwoOfficers(t *testing.T) {
 			wantEqual(t, "it is still restricted", newItemDesk(t, h.Centre).show(servicetest.ItemID(h.newest(), 1)).GetRestricted(), true)
 		})
 	}
+}
+
+func TestACommonTitleOfADestroyedItemRaisesNoQuestion(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 2, servicetest.Waiting(0))
+	h.register()
+	h.changeTerms()
+	h.again()
+	h.awaitLists()
+	servicetest.NewItemDisposal(t, h.Centre).Destroy(servicetest.ItemID(h.newest(), 1))
+
+	h.recode(1, 7, "题名1号")
+	h.write(7, "另一份文件的正文")
+	h.write(8, "又一份文件的正文内容")
+	h.rows[1] += holdingCode(8) + ",题名1号,示例县人民政府,19900305,30年,无\n"
+	h.changeTerms()
+	h.plan(h.id)
+	h.want("planned 1/2/0/0")
 }
 
 func TestANewPlanEntersTheHoldThatAKilledRunHasMissed(t *testing.T) {

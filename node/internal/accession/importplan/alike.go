@@ -5,6 +5,7 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
 
@@ -76,20 +77,41 @@ func (b *builder) isAlike(d *draft, files []File, c Registration, sums map[strin
 	}
 
 	v := list.VersionsAt(c.Ordinal)
-	switch {
-	case v == nil:
+	if v == nil {
 		return b.hasRowOrFileOf(d, files, c)
-	case d.isOfOtherFonds(v) && !d.hasOwnFilesIn(c, list):
-		return false, nil
-	case c.SameSource && (d.fields.Title == v.First.Title || d.fields.Title == v.Now.Title):
+	}
+	hasTitle := d.fields.Title == v.First.Title || d.fields.Title == v.Now.Title
+	if c.SameSource && hasTitle && b.isDistinctive(d.row) {
 		return true, nil
 	}
 	return b.hasContentOf(files, v.First, sums)
 }
 
+// isDistinctive reports whether no other row has a row's title and numbers. Many items are just called 通知.
+func (b *builder) isDistinctive(r *row) bool {
+	if b.rowsLike == nil {
+		b.rowsLike = map[Trait]int{}
+		for n := 1; n < len(b.rows); n++ {
+			b.rowsLike[b.rows[n].trait()]++
+		}
+	}
+	return b.rowsLike[r.trait()] <= 1
+}
+
+func (r *row) trait() Trait {
+	var elements []intake.Element
+	for _, name := range rowTraitFields {
+		elements = append(elements, intake.Element{Name: name, Value: r.value(name)})
+	}
+	return rowTrait(elements)
+}
+
 // hasRowOrFileOf is for an item whose list is gone, so that only its traits are known. Sizes alone say too little.
 func (b *builder) hasRowOrFileOf(d *draft, files []File, c Registration) (bool, error) {
-	traits := []Trait{rowTrait(d.metadata)}
+	var traits []Trait
+	if b.isDistinctive(d.row) {
+		traits = append(traits, rowTrait(d.metadata))
+	}
 	if len(files) > 0 {
 		traits = append(traits, files[0].trait())
 	}

@@ -103,11 +103,12 @@ func sizesTrait(files []File) Trait {
 	return traitOf(all)
 }
 
+var rowTraitFields = []string{fieldTitle, fieldYear, fieldVolume, fieldItemNumber, fieldNumber, fieldPageNumber}
+
 func rowTrait(metadata []intake.Element) Trait {
 	var all sum
 	for _, e := range metadata {
-		switch e.Name {
-		case fieldTitle, fieldYear, fieldVolume, fieldItemNumber, fieldNumber, fieldPageNumber:
+		if slices.Contains(rowTraitFields, e.Name) {
 			all.add(hashOf("e", e.Name, e.Value))
 		}
 	}
@@ -130,6 +131,8 @@ type past struct {
 	exposed map[int32][]string // by classified row, the records that have one of its files
 
 	revised map[string]map[int]bool // by record, the ordinals with a correction or a scan
+
+	rowsLike map[Trait]int // how many rows have a trait; made when it is first needed
 }
 
 func newPast(registered Registered) past {
