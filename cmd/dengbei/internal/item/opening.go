@@ -105,6 +105,11 @@ func openingDecideCommand(a *cli.App) *cobra.Command {
 			return printDecided(a, &nodepb.OpeningDecided{Items: uint32(decided)})
 		}
 		for _, id := range args[1:] {
+			if shown[id] == nil { // the list has the present ID of an item that has moved
+				if x, err := c.Items.Show(ctx, &nodepb.ShowItemRequest{Id: id}); err == nil {
+					id = x.GetId()
+				}
+			}
 			req.Items = append(req.Items, cmp.Or(shown[id], &nodepb.ReviewedItem{Id: id}))
 		}
 		r, err := c.Openings.Decide(ctx, req)
