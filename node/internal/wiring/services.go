@@ -361,7 +361,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Corrections = correction.New(correction.Config{
 		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, Lists: s.Lists, Retrieval: s.Retrieval,
-		Preservation: s.Preservation, Files: s.FileLists, Urgent: &l.Repos.Urgent,
+		Preservation: s.Preservation, Files: s.FileLists, Repositories: l.Repos,
 	})
 	s.Guard = guard.New(guard.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, PresentAccount: s.presentAccount,

@@ -46,7 +46,7 @@ func (s Server) Check(ctx context.Context, req *nodepb.CorrectItemRequest) (*nod
 
 // Correct implements [nodepb.CorrectionsServer].
 func (s Server) Correct(ctx context.Context, req *nodepb.CorrectItemRequest) (*nodepb.ItemCorrected, error) {
-	defer s.c.Urgent.Begin()() // a new record's text may still be being extracted
+	defer s.c.Repositories.Urgent.Begin()() // a new record's text may still be being extracted
 	s.correcting.Lock()
 	defer s.correcting.Unlock()
 

@@ -12,7 +12,6 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -26,12 +25,12 @@ type Config struct {
 	Centre       string
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger
+	Repositories *storage.Repositories
 	Storage      *storage.Service
 	Files        *filelist.Lists
 	Lists        *itemlist.Lists
 	Retrieval    *retrieval.Service
 	Preservation *preservation.Service
-	Urgent       *job.Precedence
 }
 
 // Service corrects items. It is safe for concurrent use.
