@@ -227,7 +227,7 @@ func TestAPurgeStaysOpenForASubmissionWithOtherContent(t *testing.T) {
 	returned := c.returned(withChanges(map[string]string{"D.txt": "尚未移交的一件"}))
 
 	c.purgeFirstItem()
-	if title, report := c.shows(waiting); title || report || len(c.filesWith("另一件档案")) != 1 || len(c.filesWith("三号高地")) != 1 {
+	if title, report := c.shows(waiting); title || report || len(c.filesWith("另一件档案")) != 1 || len(c.filesWith("三号高地")) != 2 {
 		t.Errorf("the waiting submission shows its title: %t, its report: %t; the text is in %v", title, report, c.filesWith("三号高地"))
 	}
 	if v := c.show(); v.GetState() != "open" || len(v.GetOpenPlaces()) != 2 {
@@ -240,14 +240,14 @@ func TestAPurgeStaysOpenForASubmissionWithOtherContent(t *testing.T) {
 	// A return deletes the files, and leaves the unit its reason. Only the refusal after it erases the description.
 	must(t, c.decide(waiting, "return"))
 	c.searchAgain()
-	if files := c.filesWith("三号高地"); len(files) > 0 || c.show().GetState() != "open" {
+	if files := c.filesWith("三号高地"); len(files) != 1 || len(c.filesWith("尚未移交的一件")) != 1 || c.show().GetState() != "open" {
 		t.Errorf("after the return the purge is %s, and the text is in %v", c.show().GetState(), files)
 	}
 	must(t, c.decide(waiting, "refuse"), c.decide(returned, "refuse"))
 	c.searchAgain()
 
 	v := c.show()
-	if files := c.filesWith("布防方案"); len(files) > 0 || v.GetState() != "done" || len(v.GetSearches()) != 2 || v.GetSearches()[0].String() != first {
+	if files := append(c.filesWith("布防方案"), c.filesWith("三号高地")...); len(files) > 0 || v.GetState() != "done" || len(v.GetSearches()) != 2 || v.GetSearches()[0].String() != first {
 		t.Errorf("after the refusals the title is in %v, and the purge is %v; want it done by one more search", files, v)
 	}
 }

@@ -52,8 +52,8 @@ type fate string
 
 const (
 	erase fate = "erase" // it was a delivery of the record itself
-	free  fate = "free"  // its files go, and its description stays, since the unit has other content to submit again
-	keep  fate = "keep"  // another unit's files, which only an officer's word deletes
+	free  fate = "free"  // it still waits; its files go once an officer turns it down, and its description stays
+	keep  fate = "keep"  // it has other content or is another unit's, so only an officer's word deletes it
 )
 
 type entry struct {

@@ -39,8 +39,6 @@ func (s *Service) fateOf(ctx context.Context, c *content, sub *intake.Summary, u
 		return erase, err
 	case sub.Freed && !c.purge: // a disposal leaves descriptions, as it leaves that of the record
 		return "", err
-	case sameUnit:
-		return free, err
 	}
 	return keep, err
 }
