@@ -30,7 +30,10 @@ func (w *Rewriter) AppendDerived(ctx context.Context, b Batch, command func(*reg
 		}
 	}
 
-	snapshot, added, err := k.store(ctx, own, b, time.Now(), false)
+	// Looking for what others have left behind reads the whole index, so a correction would cost more in a large repository.
+	clean := w.clean && !b.Anew && len(own.tracked.unregistered()) == 0
+	w.clean = false
+	snapshot, added, err := k.store(ctx, own, b, time.Now(), clean)
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,7 @@ type Pauser interface {
 type Rewriter struct {
 	service *Service
 	own     *Repository
+	clean   bool // as for a [Writer]
 }
 
 // Rewrite calls rewrite as the only writer of a repository of this centre, with its newest set and without what orders have released.
@@ -49,9 +50,9 @@ func (s *Service) Rewrite(ctx context.Context, id string, rewrite func(*Rewriter
 				return err
 			}
 			newest := false
-			err = k.Write(own, func(*Writer) error {
+			err = k.Write(own, func(writer *Writer) error {
 				newest = true
-				w := &Rewriter{service: s, own: own}
+				w := &Rewriter{service: s, own: own, clean: writer.clean}
 				if err := w.undoForeignOrders(ctx); err != nil {
 					return err
 				}
