@@ -96,10 +96,12 @@ func TestAnAnswerDoesNotCoverAnItemThatWasNamedSince(t *testing.T) {
 	keptOutOf(t, c.Centre, id)
 	must(t, c.Pipeline.Confirm(id, "X-2", "pass", c.Officer("registrar"), "看不出涉密"), p.block(1))
 
-	wantErrors(t, []refusal{{"the acceptance", c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil), rpc.ErrState}})
-	if asked := keptOutOf(t, c.Centre, id); len(asked) != 1 || asked[0].Answer != nil || asked[0].Classified() != p.ids([]int{1})[0] {
-		t.Errorf("the questions are %+v; want an open one about the named item", asked)
-	}
+	accept := func() error { return c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil) }
+	wantErrors(t, []refusal{{"the acceptance during the block", accept(), rpc.ErrState}})
+
+	must(t, p.approve(false, 1))
+	p.finish()
+	wantErrors(t, []refusal{{"the acceptance after the purge", accept(), rpc.ErrState}})
 }
 
 func TestABlockHoldsWhatItCoversUntilItEnds(t *testing.T) {

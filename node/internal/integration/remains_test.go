@@ -34,8 +34,6 @@ type leftovers struct {
 }
 
 func newLeftovers(t *testing.T, files map[string]string) leftovers {
-	fixture.Slow(t)
-	t.Parallel()
 	c, rec := newCorrectable(t, files)
 	return leftovers{purging{c.Centre, t, rec}, c}
 }
@@ -150,6 +148,8 @@ func (c leftovers) wantLine(paper, outcome, name string) {
 func receiptOf(id digest.Digest) string { return intake.ReceiptNumber(id.Hex()) }
 
 func TestABlockWithholdsSubmissionsWithItsItemAndDeletesNothing(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	c := newLeftovers(t, threeItems())
 	returned := c.returned(mistyped())
 	rescanned := c.returned(withChanges(map[string]string{"A.txt": "三号高地，模糊"}))
@@ -186,6 +186,8 @@ func TestABlockWithholdsSubmissionsWithItsItemAndDeletesNothing(t *testing.T) {
 }
 
 func TestAPurgeErasesEarlierDeliveriesAndLeftoverFiles(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	c := newLeftovers(t, threeItems())
 	returned := c.returned(mistyped())
 	rescanned := c.returned(withChanges(map[string]string{"A.txt": "布防方案，扫描模糊"}))
@@ -222,6 +224,8 @@ func TestAPurgeErasesEarlierDeliveriesAndLeftoverFiles(t *testing.T) {
 }
 
 func TestAPurgeStaysOpenForASubmissionWithOtherContent(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	c := newLeftovers(t, threeItems())
 	waiting := c.waiting(map[string]string{"抄件.txt": "三号高地", "工资.txt": "另一件档案"})
 	returned := c.returned(withChanges(map[string]string{"D.txt": "尚未移交的一件"}))
@@ -253,6 +257,8 @@ func TestAPurgeStaysOpenForASubmissionWithOtherContent(t *testing.T) {
 }
 
 func TestAPurgeLeavesSubmissionsWithACommonPage(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	c := newLeftovers(t, map[string]string{
 		"目录.csv": "档号,题名,日期,保管期限\nA,布防方案,19900305,10年\n", "A/1.txt": "三号高地", "A/2.txt": "此页无正文",
 	})
@@ -272,6 +278,8 @@ func TestAPurgeLeavesSubmissionsWithACommonPage(t *testing.T) {
 }
 
 func TestADisposalErasesItsOwnDeliveriesAndNamesOthers(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	c := newLeftovers(t, threeItems())
 	returned := c.returned(mistyped())
 	waiting := c.waiting(map[string]string{"抄件.txt": "三号高地", "工资.txt": "另一件档案"})
