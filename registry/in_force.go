@@ -21,7 +21,9 @@ func usesRemainingItems(c *registrypb.Command) bool {
 func RemainingItems(r *registrypb.Record) []*registrypb.ItemRange { return r.GetLeftOut() }
 
 // ItemEnded reports whether an item has left the holdings with its record's notice, or since by a later version or a withdrawal.
-func ItemEnded(r *registrypb.Record, ordinal int) bool { return r.GetEnded() != nil && !ItemLeftOut(r, ordinal) }
+func ItemEnded(r *registrypb.Record, ordinal int) bool {
+	return r.GetEnded() != nil && !ItemLeftOut(r, ordinal)
+}
 
 // ItemLeftOut reports whether an item is among the [RemainingItems] of its record.
 func ItemLeftOut(r *registrypb.Record, ordinal int) bool { return InRanges(r.GetLeftOut(), ordinal) }
