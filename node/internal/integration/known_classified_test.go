@@ -96,12 +96,11 @@ func TestAnAnswerDoesNotCoverAnItemThatWasNamedSince(t *testing.T) {
 	keptOutOf(t, c.Centre, id)
 	must(t, c.Pipeline.Confirm(id, "X-2", "pass", c.Officer("registrar"), "看不出涉密"), p.block(1))
 
-	accept := func() error { return c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil) }
-	wantErrors(t, []refusal{{"the acceptance during the block", accept(), rpc.ErrState}})
-
-	must(t, p.approve(false, 1))
-	p.finish()
-	wantErrors(t, []refusal{{"the acceptance after the purge", accept(), rpc.ErrState}})
+	wantErrors(t, []refusal{{"the acceptance", c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil), rpc.ErrState}})
+	hold, err := c.Leftovers.HoldOn(id)
+	if must(t, err); hold == nil || hold.Record != rec.GetNumber() {
+		t.Errorf("it is withheld for %v; want the blocked record", hold)
+	}
 }
 
 func TestABlockHoldsWhatItCoversUntilItEnds(t *testing.T) {
