@@ -104,7 +104,7 @@ const (
 	keyPurgeConfirmation = 0xb9 // seq of a record, code, serial → ConfirmPurge
 	keyKeptWork          = 0xba // seq of a record, ordinal → KeptWork
 	keyAwaitsWork        = 0xbb // seq of a record → nothing, until FinishWork
-	keyRemainsSearch     = 0xbe // repository, 0, manifest sequence of an order, number → RemainsSearch
+	keyRemainsSearch     = 0xbe // repository, 0, manifest sequence of an order, kind, number → RemainsSearch
 
 	keyWaiting      = 'y' // authority, ID of a verification → nothing, until it is answered
 	keyVerification = 'z' // authority, ID → Verification

@@ -20,7 +20,7 @@ func (t *tx) putRemainsSearch(c *registrypb.RemainsSearch) Result {
 		return refuse(RejectNotMember, "search by %q after an order of %s", c.GetAuthority(), order.GetAuthority())
 	}
 
-	k := key(keyRemainsSearch, c.GetRepository(), byte(0), c.GetManifestSequence(), uint64(c.GetNumber()))
+	k := key(keyRemainsSearch, c.GetRepository(), byte(0), c.GetManifestSequence(), searchKind(c.GetOfCopies()), uint64(c.GetNumber()))
 	if t.has(k) {
 		return Result{Existing: true}
 	}
@@ -28,8 +28,25 @@ func (t *tx) putRemainsSearch(c *registrypb.RemainsSearch) Result {
 	return Result{}
 }
 
-// RemainsSearches returns the owner's searches after an order, oldest first.
+// searchKind keeps the two kinds of searches after an order apart, so that each is numbered by itself.
+func searchKind(ofCopies bool) byte {
+	if ofCopies {
+		return 1
+	}
+	return 0
+}
+
+// RemainsSearches returns the owner's searches of its data directory after an order, oldest first.
 func (r *Reader) RemainsSearches(order *registrypb.Release) ([]*registrypb.RemainsSearch, error) {
-	prefix := key(keyRemainsSearch, order.GetRepository(), byte(0), order.GetManifestSequence())
+	return r.searchesAfter(order, false)
+}
+
+// CopySearches returns the owner's lists of the machines and media with the content of an order, oldest first.
+func (r *Reader) CopySearches(order *registrypb.Release) ([]*registrypb.RemainsSearch, error) {
+	return r.searchesAfter(order, true)
+}
+
+func (r *Reader) searchesAfter(order *registrypb.Release, ofCopies bool) ([]*registrypb.RemainsSearch, error) {
+	prefix := key(keyRemainsSearch, order.GetRepository(), byte(0), order.GetManifestSequence(), searchKind(ofCopies))
 	return list(r, "searches after an order", prefix, func() *registrypb.RemainsSearch { return &registrypb.RemainsSearch{} }, nil)
 }

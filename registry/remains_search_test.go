@@ -32,7 +32,15 @@ func TestASearchForRemainsIsOnlyAppended(t *testing.T) {
 		}
 	}
 
-	got := must(l.s.RemainsSearches(must(l.s.Releases(foreign.GetRepository()))(t)[0]))(t)
+	ofCopies := search(0, "copies")
+	ofCopies.OfCopies = true
+	l.apply(cmd(started+21, ofCopies))
+	order := must(l.s.Releases(foreign.GetRepository()))(t)[0]
+	if got := must(l.s.CopySearches(order))(t); len(got) != 1 || string(got[0].GetSealed()) != "copies" {
+		t.Errorf("the lists of copies are %v; want one, with a number of its own", got)
+	}
+
+	got := must(l.s.RemainsSearches(order))(t)
 	if len(got) != 2 || string(got[0].GetSealed()) != "first" || string(got[1].GetSealed()) != "second" {
 		t.Errorf("the searches are %v; want the first and the second", got)
 	}

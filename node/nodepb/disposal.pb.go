@@ -785,11 +785,13 @@ type Disposal struct {
 	Destroy            uint32                 `protobuf:"varint,15,opt,name=destroy,proto3" json:"destroy,omitempty"`                  // how many records are to be destroyed
 	Destroyed          uint32                 `protobuf:"varint,16,opt,name=destroyed,proto3" json:"destroyed,omitempty"`              // how many are
 	Authority          string                 `protobuf:"bytes,17,opt,name=authority,proto3" json:"authority,omitempty"`
-	Items              []*DisposedRecord      `protobuf:"bytes,75,rep,name=items,proto3" json:"items,omitempty"`                                          // with the ID of an item as the number
-	DestroyItems       uint32                 `protobuf:"varint,76,opt,name=destroy_items,json=destroyItems,proto3" json:"destroy_items,omitempty"`       // how many items are to be destroyed
-	DestroyedItems     uint32                 `protobuf:"varint,77,opt,name=destroyed_items,json=destroyedItems,proto3" json:"destroyed_items,omitempty"` // how many are
-	Later              []*LaterEvent          `protobuf:"bytes,210,rep,name=later,proto3" json:"later,omitempty"`                                         // what else has happened to its records since it was prepared
-	Group              string                 `protobuf:"bytes,211,opt,name=group,proto3" json:"group,omitempty"`                                         // in JSON, if a purge has removed the report
+	Items              []*DisposedRecord      `protobuf:"bytes,75,rep,name=items,proto3" json:"items,omitempty"`                                            // with the ID of an item as the number
+	DestroyItems       uint32                 `protobuf:"varint,76,opt,name=destroy_items,json=destroyItems,proto3" json:"destroy_items,omitempty"`         // how many items are to be destroyed
+	DestroyedItems     uint32                 `protobuf:"varint,77,opt,name=destroyed_items,json=destroyedItems,proto3" json:"destroyed_items,omitempty"`   // how many are
+	Later              []*LaterEvent          `protobuf:"bytes,210,rep,name=later,proto3" json:"later,omitempty"`                                           // what else has happened to its records since it was prepared
+	Group              string                 `protobuf:"bytes,211,opt,name=group,proto3" json:"group,omitempty"`                                           // in JSON, if a purge has removed the report
+	PreparedByName     string                 `protobuf:"bytes,371,opt,name=prepared_by_name,json=preparedByName,proto3" json:"prepared_by_name,omitempty"` // the officer's name then; empty for a step of release 0.6
+	ApprovedByName     string                 `protobuf:"bytes,372,opt,name=approved_by_name,json=approvedByName,proto3" json:"approved_by_name,omitempty"` // likewise
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -978,6 +980,20 @@ func (x *Disposal) GetGroup() string {
 	return ""
 }
 
+func (x *Disposal) GetPreparedByName() string {
+	if x != nil {
+		return x.PreparedByName
+	}
+	return ""
+}
+
+func (x *Disposal) GetApprovedByName() string {
+	if x != nil {
+		return x.ApprovedByName
+	}
+	return ""
+}
+
 type DisposedRecord struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Number            string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -1135,7 +1151,12 @@ type DisposalRelease struct {
 	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
 	CarrierPlaces          map[string]string      `protobuf:"bytes,231,rep,name=carrier_places,json=carrierPlaces,proto3" json:"carrier_places,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set and place of each of carriers, by number
 	OtherCopies            []*OtherCopy           `protobuf:"bytes,232,rep,name=other_copies,json=otherCopies,proto3" json:"other_copies,omitempty"`
-	Searches               []*PlaceSearch         `protobuf:"bytes,370,rep,name=searches,proto3" json:"searches,omitempty"` // oldest first
+	Searches               []*PlaceSearch         `protobuf:"bytes,370,rep,name=searches,proto3" json:"searches,omitempty"`                                     // oldest first
+	ReleasedByName         string                 `protobuf:"bytes,371,opt,name=released_by_name,json=releasedByName,proto3" json:"released_by_name,omitempty"` // as in Disposal
+	WithoutFiles           []*DisposalCopy        `protobuf:"bytes,372,rep,name=without_files,json=withoutFiles,proto3" json:"without_files,omitempty"`         // machines that were allowed to fetch the content, and have signed that they had none
+	CarrierNotes           []*CarrierNote         `protobuf:"bytes,373,rep,name=carrier_notes,json=carrierNotes,proto3" json:"carrier_notes,omitempty"`
+	CentreNames            map[string]string      `protobuf:"bytes,374,rep,name=centre_names,json=centreNames,proto3" json:"centre_names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by code, as they were at the order
+	Provisional            bool                   `protobuf:"varint,375,opt,name=provisional,proto3" json:"provisional,omitempty"`                                                                                             // its machines and media are not registered yet, or cannot be read here
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -1275,6 +1296,118 @@ func (x *DisposalRelease) GetSearches() []*PlaceSearch {
 	return nil
 }
 
+func (x *DisposalRelease) GetReleasedByName() string {
+	if x != nil {
+		return x.ReleasedByName
+	}
+	return ""
+}
+
+func (x *DisposalRelease) GetWithoutFiles() []*DisposalCopy {
+	if x != nil {
+		return x.WithoutFiles
+	}
+	return nil
+}
+
+func (x *DisposalRelease) GetCarrierNotes() []*CarrierNote {
+	if x != nil {
+		return x.CarrierNotes
+	}
+	return nil
+}
+
+func (x *DisposalRelease) GetCentreNames() map[string]string {
+	if x != nil {
+		return x.CentreNames
+	}
+	return nil
+}
+
+func (x *DisposalRelease) GetProvisional() bool {
+	if x != nil {
+		return x.Provisional
+	}
+	return false
+}
+
+// CarrierNote says of a carrier on a paper that it was found later, has another number now, or is not known to have the content.
+type CarrierNote struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Number          string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	FoundAtMillis   int64                  `protobuf:"varint,2,opt,name=found_at_millis,json=foundAtMillis,proto3" json:"found_at_millis,omitempty"`       // 0 = it was listed from the start
+	Uncertain       bool                   `protobuf:"varint,3,opt,name=uncertain,proto3" json:"uncertain,omitempty"`                                      // it may have the content
+	ClearedAtMillis int64                  `protobuf:"varint,4,opt,name=cleared_at_millis,json=clearedAtMillis,proto3" json:"cleared_at_millis,omitempty"` // it has turned out not to have it, and is no longer among the carriers
+	ListedAs        string                 `protobuf:"bytes,5,opt,name=listed_as,json=listedAs,proto3" json:"listed_as,omitempty"`                         // its number on the paper, if a merger has changed that since
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *CarrierNote) Reset() {
+	*x = CarrierNote{}
+	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CarrierNote) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CarrierNote) ProtoMessage() {}
+
+func (x *CarrierNote) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CarrierNote.ProtoReflect.Descriptor instead.
+func (*CarrierNote) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *CarrierNote) GetNumber() string {
+	if x != nil {
+		return x.Number
+	}
+	return ""
+}
+
+func (x *CarrierNote) GetFoundAtMillis() int64 {
+	if x != nil {
+		return x.FoundAtMillis
+	}
+	return 0
+}
+
+func (x *CarrierNote) GetUncertain() bool {
+	if x != nil {
+		return x.Uncertain
+	}
+	return false
+}
+
+func (x *CarrierNote) GetClearedAtMillis() int64 {
+	if x != nil {
+		return x.ClearedAtMillis
+	}
+	return 0
+}
+
+func (x *CarrierNote) GetListedAs() string {
+	if x != nil {
+		return x.ListedAs
+	}
+	return ""
+}
+
 // PlaceSearch is one search of the owner's data directory for what an order has destroyed. A later one lists only what has changed.
 type PlaceSearch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1288,7 +1421,7 @@ type PlaceSearch struct {
 
 func (x *PlaceSearch) Reset() {
 	*x = PlaceSearch{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1433,7 @@ func (x *PlaceSearch) String() string {
 func (*PlaceSearch) ProtoMessage() {}
 
 func (x *PlaceSearch) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[14]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1446,7 @@ func (x *PlaceSearch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlaceSearch.ProtoReflect.Descriptor instead.
 func (*PlaceSearch) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PlaceSearch) GetCentre() string {
@@ -1355,7 +1488,7 @@ type SearchedPlace struct {
 
 func (x *SearchedPlace) Reset() {
 	*x = SearchedPlace{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1500,7 @@ func (x *SearchedPlace) String() string {
 func (*SearchedPlace) ProtoMessage() {}
 
 func (x *SearchedPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[15]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1513,7 @@ func (x *SearchedPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedPlace.ProtoReflect.Descriptor instead.
 func (*SearchedPlace) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SearchedPlace) GetName() string {
@@ -1414,7 +1547,7 @@ type DisposalCopy struct {
 
 func (x *DisposalCopy) Reset() {
 	*x = DisposalCopy{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1426,7 +1559,7 @@ func (x *DisposalCopy) String() string {
 func (*DisposalCopy) ProtoMessage() {}
 
 func (x *DisposalCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[16]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1439,7 +1572,7 @@ func (x *DisposalCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposalCopy.ProtoReflect.Descriptor instead.
 func (*DisposalCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DisposalCopy) GetCentre() string {
@@ -1511,7 +1644,7 @@ type OtherCopy struct {
 
 func (x *OtherCopy) Reset() {
 	*x = OtherCopy{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1656,7 @@ func (x *OtherCopy) String() string {
 func (*OtherCopy) ProtoMessage() {}
 
 func (x *OtherCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[17]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1669,7 @@ func (x *OtherCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OtherCopy.ProtoReflect.Descriptor instead.
 func (*OtherCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *OtherCopy) GetKind() string {
@@ -1577,7 +1710,7 @@ type HoldRecordRequest struct {
 
 func (x *HoldRecordRequest) Reset() {
 	*x = HoldRecordRequest{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1589,7 +1722,7 @@ func (x *HoldRecordRequest) String() string {
 func (*HoldRecordRequest) ProtoMessage() {}
 
 func (x *HoldRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[18]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1602,7 +1735,7 @@ func (x *HoldRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRecordRequest.ProtoReflect.Descriptor instead.
 func (*HoldRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *HoldRecordRequest) GetNumber() string {
@@ -1630,7 +1763,7 @@ type RecordHolds struct {
 
 func (x *RecordHolds) Reset() {
 	*x = RecordHolds{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[19]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1775,7 @@ func (x *RecordHolds) String() string {
 func (*RecordHolds) ProtoMessage() {}
 
 func (x *RecordHolds) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[19]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1788,7 @@ func (x *RecordHolds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordHolds.ProtoReflect.Descriptor instead.
 func (*RecordHolds) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RecordHolds) GetNumber() string {
@@ -1696,7 +1829,7 @@ type RecordHold struct {
 
 func (x *RecordHold) Reset() {
 	*x = RecordHold{}
-	mi := &file_node_nodepb_disposal_proto_msgTypes[20]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1841,7 @@ func (x *RecordHold) String() string {
 func (*RecordHold) ProtoMessage() {}
 
 func (x *RecordHold) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_disposal_proto_msgTypes[20]
+	mi := &file_node_nodepb_disposal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1854,7 @@ func (x *RecordHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordHold.ProtoReflect.Descriptor instead.
 func (*RecordHold) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_disposal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RecordHold) GetCentre() string {
@@ -1854,7 +1987,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"F\n" +
 	"\x16ReleaseDisposalRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
-	"\twitnesses\x18\x02 \x03(\tR\twitnesses\"\xc0\x06\n" +
+	"\twitnesses\x18\x02 \x03(\tR\twitnesses\"\x96\a\n" +
 	"\bDisposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -1882,7 +2015,9 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\rdestroy_items\x18L \x01(\rR\fdestroyItems\x12'\n" +
 	"\x0fdestroyed_items\x18M \x01(\rR\x0edestroyedItems\x122\n" +
 	"\x05later\x18\xd2\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12\x15\n" +
-	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\xa3\x03\n" +
+	"\x05group\x18\xd3\x01 \x01(\tR\x05group\x12)\n" +
+	"\x10prepared_by_name\x18\xf3\x02 \x01(\tR\x0epreparedByName\x12)\n" +
+	"\x10approved_by_name\x18\xf4\x02 \x01(\tR\x0eapprovedByName\"\xa3\x03\n" +
 	"\x0eDisposedRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1e\n" +
@@ -1900,7 +2035,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\fshared_files\x18L \x01(\rR\vsharedFiles\x12\x1e\n" +
 	"\n" +
 	"version_of\x18\xca\x02 \x01(\tR\tversionOf\x12\x1a\n" +
-	"\bmoved_to\x18\xd4\x02 \x01(\tR\amovedTo\"\x82\x06\n" +
+	"\bmoved_to\x18\xd4\x02 \x01(\tR\amovedTo\"\xf0\b\n" +
 	"\x0fDisposalRelease\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -1919,10 +2054,24 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\x12[\n" +
 	"\x0ecarrier_places\x18\xe7\x01 \x03(\v23.dengbei.node.v1.DisposalRelease.CarrierPlacesEntryR\rcarrierPlaces\x12>\n" +
 	"\fother_copies\x18\xe8\x01 \x03(\v2\x1a.dengbei.node.v1.OtherCopyR\votherCopies\x129\n" +
-	"\bsearches\x18\xf2\x02 \x03(\v2\x1c.dengbei.node.v1.PlaceSearchR\bsearches\x1a@\n" +
+	"\bsearches\x18\xf2\x02 \x03(\v2\x1c.dengbei.node.v1.PlaceSearchR\bsearches\x12)\n" +
+	"\x10released_by_name\x18\xf3\x02 \x01(\tR\x0ereleasedByName\x12C\n" +
+	"\rwithout_files\x18\xf4\x02 \x03(\v2\x1d.dengbei.node.v1.DisposalCopyR\fwithoutFiles\x12B\n" +
+	"\rcarrier_notes\x18\xf5\x02 \x03(\v2\x1c.dengbei.node.v1.CarrierNoteR\fcarrierNotes\x12U\n" +
+	"\fcentre_names\x18\xf6\x02 \x03(\v21.dengbei.node.v1.DisposalRelease.CentreNamesEntryR\vcentreNames\x12!\n" +
+	"\vprovisional\x18\xf7\x02 \x01(\bR\vprovisional\x1a@\n" +
 	"\x12CarrierPlacesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
+	"\x10CentreNamesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\x01\n" +
+	"\vCarrierNote\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\tR\x06number\x12&\n" +
+	"\x0ffound_at_millis\x18\x02 \x01(\x03R\rfoundAtMillis\x12\x1c\n" +
+	"\tuncertain\x18\x03 \x01(\bR\tuncertain\x12*\n" +
+	"\x11cleared_at_millis\x18\x04 \x01(\x03R\x0fclearedAtMillis\x12\x1b\n" +
+	"\tlisted_as\x18\x05 \x01(\tR\blistedAs\"\xbc\x01\n" +
 	"\vPlaceSearch\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x126\n" +
@@ -2004,7 +2153,7 @@ func file_node_nodepb_disposal_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_disposal_proto_rawDescData
 }
 
-var file_node_nodepb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_node_nodepb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_node_nodepb_disposal_proto_goTypes = []any{
 	(*DueRecordsRequest)(nil),      // 0: dengbei.node.v1.DueRecordsRequest
 	(*DueRecordsReply)(nil),        // 1: dengbei.node.v1.DueRecordsReply
@@ -2020,16 +2169,18 @@ var file_node_nodepb_disposal_proto_goTypes = []any{
 	(*Disposal)(nil),               // 11: dengbei.node.v1.Disposal
 	(*DisposedRecord)(nil),         // 12: dengbei.node.v1.DisposedRecord
 	(*DisposalRelease)(nil),        // 13: dengbei.node.v1.DisposalRelease
-	(*PlaceSearch)(nil),            // 14: dengbei.node.v1.PlaceSearch
-	(*SearchedPlace)(nil),          // 15: dengbei.node.v1.SearchedPlace
-	(*DisposalCopy)(nil),           // 16: dengbei.node.v1.DisposalCopy
-	(*OtherCopy)(nil),              // 17: dengbei.node.v1.OtherCopy
-	(*HoldRecordRequest)(nil),      // 18: dengbei.node.v1.HoldRecordRequest
-	(*RecordHolds)(nil),            // 19: dengbei.node.v1.RecordHolds
-	(*RecordHold)(nil),             // 20: dengbei.node.v1.RecordHold
-	nil,                            // 21: dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
-	(*LaterEvent)(nil),             // 22: dengbei.node.v1.LaterEvent
-	(*CarrierDestruction)(nil),     // 23: dengbei.node.v1.CarrierDestruction
+	(*CarrierNote)(nil),            // 14: dengbei.node.v1.CarrierNote
+	(*PlaceSearch)(nil),            // 15: dengbei.node.v1.PlaceSearch
+	(*SearchedPlace)(nil),          // 16: dengbei.node.v1.SearchedPlace
+	(*DisposalCopy)(nil),           // 17: dengbei.node.v1.DisposalCopy
+	(*OtherCopy)(nil),              // 18: dengbei.node.v1.OtherCopy
+	(*HoldRecordRequest)(nil),      // 19: dengbei.node.v1.HoldRecordRequest
+	(*RecordHolds)(nil),            // 20: dengbei.node.v1.RecordHolds
+	(*RecordHold)(nil),             // 21: dengbei.node.v1.RecordHold
+	nil,                            // 22: dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
+	nil,                            // 23: dengbei.node.v1.DisposalRelease.CentreNamesEntry
+	(*LaterEvent)(nil),             // 24: dengbei.node.v1.LaterEvent
+	(*CarrierDestruction)(nil),     // 25: dengbei.node.v1.CarrierDestruction
 }
 var file_node_nodepb_disposal_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.DueRecordsReply.records:type_name -> dengbei.node.v1.DueRecord
@@ -2041,38 +2192,41 @@ var file_node_nodepb_disposal_proto_depIdxs = []int32{
 	12, // 6: dengbei.node.v1.Disposal.records:type_name -> dengbei.node.v1.DisposedRecord
 	13, // 7: dengbei.node.v1.Disposal.releases:type_name -> dengbei.node.v1.DisposalRelease
 	12, // 8: dengbei.node.v1.Disposal.items:type_name -> dengbei.node.v1.DisposedRecord
-	22, // 9: dengbei.node.v1.Disposal.later:type_name -> dengbei.node.v1.LaterEvent
-	16, // 10: dengbei.node.v1.DisposalRelease.copies:type_name -> dengbei.node.v1.DisposalCopy
-	23, // 11: dengbei.node.v1.DisposalRelease.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
-	21, // 12: dengbei.node.v1.DisposalRelease.carrier_places:type_name -> dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
-	17, // 13: dengbei.node.v1.DisposalRelease.other_copies:type_name -> dengbei.node.v1.OtherCopy
-	14, // 14: dengbei.node.v1.DisposalRelease.searches:type_name -> dengbei.node.v1.PlaceSearch
-	15, // 15: dengbei.node.v1.PlaceSearch.places:type_name -> dengbei.node.v1.SearchedPlace
-	15, // 16: dengbei.node.v1.PlaceSearch.submissions:type_name -> dengbei.node.v1.SearchedPlace
-	20, // 17: dengbei.node.v1.RecordHolds.holds:type_name -> dengbei.node.v1.RecordHold
-	0,  // 18: dengbei.node.v1.Disposals.Due:input_type -> dengbei.node.v1.DueRecordsRequest
-	5,  // 19: dengbei.node.v1.Disposals.Appraise:input_type -> dengbei.node.v1.AppraiseRequest
-	6,  // 20: dengbei.node.v1.Disposals.List:input_type -> dengbei.node.v1.ListDisposalsRequest
-	8,  // 21: dengbei.node.v1.Disposals.Show:input_type -> dengbei.node.v1.ShowDisposalRequest
-	9,  // 22: dengbei.node.v1.Disposals.Approve:input_type -> dengbei.node.v1.DecideDisposalRequest
-	9,  // 23: dengbei.node.v1.Disposals.Stop:input_type -> dengbei.node.v1.DecideDisposalRequest
-	10, // 24: dengbei.node.v1.Disposals.Release:input_type -> dengbei.node.v1.ReleaseDisposalRequest
-	18, // 25: dengbei.node.v1.Disposals.Hold:input_type -> dengbei.node.v1.HoldRecordRequest
-	18, // 26: dengbei.node.v1.Disposals.Lift:input_type -> dengbei.node.v1.HoldRecordRequest
-	1,  // 27: dengbei.node.v1.Disposals.Due:output_type -> dengbei.node.v1.DueRecordsReply
-	11, // 28: dengbei.node.v1.Disposals.Appraise:output_type -> dengbei.node.v1.Disposal
-	7,  // 29: dengbei.node.v1.Disposals.List:output_type -> dengbei.node.v1.ListDisposalsReply
-	11, // 30: dengbei.node.v1.Disposals.Show:output_type -> dengbei.node.v1.Disposal
-	11, // 31: dengbei.node.v1.Disposals.Approve:output_type -> dengbei.node.v1.Disposal
-	11, // 32: dengbei.node.v1.Disposals.Stop:output_type -> dengbei.node.v1.Disposal
-	11, // 33: dengbei.node.v1.Disposals.Release:output_type -> dengbei.node.v1.Disposal
-	19, // 34: dengbei.node.v1.Disposals.Hold:output_type -> dengbei.node.v1.RecordHolds
-	19, // 35: dengbei.node.v1.Disposals.Lift:output_type -> dengbei.node.v1.RecordHolds
-	27, // [27:36] is the sub-list for method output_type
-	18, // [18:27] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	24, // 9: dengbei.node.v1.Disposal.later:type_name -> dengbei.node.v1.LaterEvent
+	17, // 10: dengbei.node.v1.DisposalRelease.copies:type_name -> dengbei.node.v1.DisposalCopy
+	25, // 11: dengbei.node.v1.DisposalRelease.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	22, // 12: dengbei.node.v1.DisposalRelease.carrier_places:type_name -> dengbei.node.v1.DisposalRelease.CarrierPlacesEntry
+	18, // 13: dengbei.node.v1.DisposalRelease.other_copies:type_name -> dengbei.node.v1.OtherCopy
+	15, // 14: dengbei.node.v1.DisposalRelease.searches:type_name -> dengbei.node.v1.PlaceSearch
+	17, // 15: dengbei.node.v1.DisposalRelease.without_files:type_name -> dengbei.node.v1.DisposalCopy
+	14, // 16: dengbei.node.v1.DisposalRelease.carrier_notes:type_name -> dengbei.node.v1.CarrierNote
+	23, // 17: dengbei.node.v1.DisposalRelease.centre_names:type_name -> dengbei.node.v1.DisposalRelease.CentreNamesEntry
+	16, // 18: dengbei.node.v1.PlaceSearch.places:type_name -> dengbei.node.v1.SearchedPlace
+	16, // 19: dengbei.node.v1.PlaceSearch.submissions:type_name -> dengbei.node.v1.SearchedPlace
+	21, // 20: dengbei.node.v1.RecordHolds.holds:type_name -> dengbei.node.v1.RecordHold
+	0,  // 21: dengbei.node.v1.Disposals.Due:input_type -> dengbei.node.v1.DueRecordsRequest
+	5,  // 22: dengbei.node.v1.Disposals.Appraise:input_type -> dengbei.node.v1.AppraiseRequest
+	6,  // 23: dengbei.node.v1.Disposals.List:input_type -> dengbei.node.v1.ListDisposalsRequest
+	8,  // 24: dengbei.node.v1.Disposals.Show:input_type -> dengbei.node.v1.ShowDisposalRequest
+	9,  // 25: dengbei.node.v1.Disposals.Approve:input_type -> dengbei.node.v1.DecideDisposalRequest
+	9,  // 26: dengbei.node.v1.Disposals.Stop:input_type -> dengbei.node.v1.DecideDisposalRequest
+	10, // 27: dengbei.node.v1.Disposals.Release:input_type -> dengbei.node.v1.ReleaseDisposalRequest
+	19, // 28: dengbei.node.v1.Disposals.Hold:input_type -> dengbei.node.v1.HoldRecordRequest
+	19, // 29: dengbei.node.v1.Disposals.Lift:input_type -> dengbei.node.v1.HoldRecordRequest
+	1,  // 30: dengbei.node.v1.Disposals.Due:output_type -> dengbei.node.v1.DueRecordsReply
+	11, // 31: dengbei.node.v1.Disposals.Appraise:output_type -> dengbei.node.v1.Disposal
+	7,  // 32: dengbei.node.v1.Disposals.List:output_type -> dengbei.node.v1.ListDisposalsReply
+	11, // 33: dengbei.node.v1.Disposals.Show:output_type -> dengbei.node.v1.Disposal
+	11, // 34: dengbei.node.v1.Disposals.Approve:output_type -> dengbei.node.v1.Disposal
+	11, // 35: dengbei.node.v1.Disposals.Stop:output_type -> dengbei.node.v1.Disposal
+	11, // 36: dengbei.node.v1.Disposals.Release:output_type -> dengbei.node.v1.Disposal
+	20, // 37: dengbei.node.v1.Disposals.Hold:output_type -> dengbei.node.v1.RecordHolds
+	20, // 38: dengbei.node.v1.Disposals.Lift:output_type -> dengbei.node.v1.RecordHolds
+	30, // [30:39] is the sub-list for method output_type
+	21, // [21:30] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_disposal_proto_init() }
@@ -2089,7 +2243,7 @@ func file_node_nodepb_disposal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_disposal_proto_rawDesc), len(file_node_nodepb_disposal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

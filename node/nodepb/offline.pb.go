@@ -991,6 +991,7 @@ type CarrierDestruction struct {
 	Lost          bool                   `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`
 	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
 	AtMillis      int64                  `protobuf:"varint,6,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	ByName        string                 `protobuf:"bytes,7,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"` // the officer's name then; empty for a report of release 0.6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1065,6 +1066,13 @@ func (x *CarrierDestruction) GetAtMillis() int64 {
 		return x.AtMillis
 	}
 	return 0
+}
+
+func (x *CarrierDestruction) GetByName() string {
+	if x != nil {
+		return x.ByName
+	}
+	return ""
 }
 
 var File_node_nodepb_offline_proto protoreflect.FileDescriptor
@@ -1159,14 +1167,15 @@ const file_node_nodepb_offline_proto_rawDesc = "" +
 	"\x04lost\x18\x04 \x01(\bR\x04lost\x12\x1e\n" +
 	"\n" +
 	"unreplaced\x18\x05 \x01(\bR\n" +
-	"unreplaced\"\xa3\x01\n" +
+	"unreplaced\"\xbc\x01\n" +
 	"\x12CarrierDestruction\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1c\n" +
 	"\twitnesses\x18\x02 \x03(\tR\twitnesses\x12\x16\n" +
 	"\x06method\x18\x03 \x01(\tR\x06method\x12\x12\n" +
 	"\x04lost\x18\x04 \x01(\bR\x04lost\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12\x1b\n" +
-	"\tat_millis\x18\x06 \x01(\x03R\batMillis2\xf4\b\n" +
+	"\tat_millis\x18\x06 \x01(\x03R\batMillis\x12\x17\n" +
+	"\aby_name\x18\a \x01(\tR\x06byName2\xf4\b\n" +
 	"\vOfflineSets\x12e\n" +
 	"\x04Show\x12'.dengbei.node.v1.ShowOfflineSetsRequest\x1a!.dengbei.node.v1.OfflineSetsReply\"\x11\u0083\x1c\n" +
 	"\n" +

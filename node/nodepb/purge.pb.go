@@ -258,8 +258,11 @@ type RecordPurge struct {
 	InseparableItems       []string               `protobuf:"bytes,249,rep,name=inseparable_items,json=inseparableItems,proto3" json:"inseparable_items,omitempty"` // IDs of other items that it cannot register again, and that hold the purge up; only from Show
 	GivenUpItems           []string               `protobuf:"bytes,250,rep,name=given_up_items,json=givenUpItems,proto3" json:"given_up_items,omitempty"`           // IDs of such items that officers have let go with the record
 	Searches               []*PlaceSearch         `protobuf:"bytes,370,rep,name=searches,proto3" json:"searches,omitempty"`                                         // of the owner's data directory, oldest first
-	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                          // it counts at this node, and the registry does not have it yet
-	OnlyHere               bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`                        // after a restriction: this server has one that no other centre knows of yet
+	CarrierNotes           []*CarrierNote         `protobuf:"bytes,373,rep,name=carrier_notes,json=carrierNotes,proto3" json:"carrier_notes,omitempty"`
+	CentreNames            map[string]string      `protobuf:"bytes,374,rep,name=centre_names,json=centreNames,proto3" json:"centre_names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by code, as they were at the order
+	Provisional            bool                   `protobuf:"varint,375,opt,name=provisional,proto3" json:"provisional,omitempty"`                                                                                             // as in DisposalRelease
+	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                                                                                     // it counts at this node, and the registry does not have it yet
+	OnlyHere               bool                   `protobuf:"varint,500,opt,name=only_here,json=onlyHere,proto3" json:"only_here,omitempty"`                                                                                   // after a restriction: this server has one that no other centre knows of yet
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -544,6 +547,27 @@ func (x *RecordPurge) GetSearches() []*PlaceSearch {
 		return x.Searches
 	}
 	return nil
+}
+
+func (x *RecordPurge) GetCarrierNotes() []*CarrierNote {
+	if x != nil {
+		return x.CarrierNotes
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetCentreNames() map[string]string {
+	if x != nil {
+		return x.CentreNames
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetProvisional() bool {
+	if x != nil {
+		return x.Provisional
+	}
+	return false
 }
 
 func (x *RecordPurge) GetPending() bool {
@@ -860,7 +884,7 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x18\n" +
-	"\apreview\x18\x03 \x01(\bR\apreview\"\x90\f\n" +
+	"\apreview\x18\x03 \x01(\bR\apreview\"\x8a\x0e\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -908,9 +932,15 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\fmoving_items\x18\xf8\x01 \x01(\rR\vmovingItems\x12,\n" +
 	"\x11inseparable_items\x18\xf9\x01 \x03(\tR\x10inseparableItems\x12%\n" +
 	"\x0egiven_up_items\x18\xfa\x01 \x03(\tR\fgivenUpItems\x129\n" +
-	"\bsearches\x18\xf2\x02 \x03(\v2\x1c.dengbei.node.v1.PlaceSearchR\bsearches\x12\x19\n" +
+	"\bsearches\x18\xf2\x02 \x03(\v2\x1c.dengbei.node.v1.PlaceSearchR\bsearches\x12B\n" +
+	"\rcarrier_notes\x18\xf5\x02 \x03(\v2\x1c.dengbei.node.v1.CarrierNoteR\fcarrierNotes\x12Q\n" +
+	"\fcentre_names\x18\xf6\x02 \x03(\v2-.dengbei.node.v1.RecordPurge.CentreNamesEntryR\vcentreNames\x12!\n" +
+	"\vprovisional\x18\xf7\x02 \x01(\bR\vprovisional\x12\x19\n" +
 	"\apending\x18\x9a\x03 \x01(\bR\apending\x12\x1c\n" +
-	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\"~\n" +
+	"\tonly_here\x18\xf4\x03 \x01(\bR\bonlyHere\x1a>\n" +
+	"\x10CentreNamesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"~\n" +
 	"\tStaffWork\x12\x1c\n" +
 	"\tcorrected\x18\x01 \x01(\rR\tcorrected\x12\x1c\n" +
 	"\tappraised\x18\x02 \x01(\rR\tappraised\x12\x14\n" +
@@ -961,7 +991,7 @@ func file_node_nodepb_purge_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_purge_proto_rawDescData
 }
 
-var file_node_nodepb_purge_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_node_nodepb_purge_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_node_nodepb_purge_proto_goTypes = []any{
 	(*BlockRecordRequest)(nil),  // 0: dengbei.node.v1.BlockRecordRequest
 	(*ApprovePurgeRequest)(nil), // 1: dengbei.node.v1.ApprovePurgeRequest
@@ -971,34 +1001,38 @@ var file_node_nodepb_purge_proto_goTypes = []any{
 	(*PurgeCentre)(nil),         // 5: dengbei.node.v1.PurgeCentre
 	(*SharingRecord)(nil),       // 6: dengbei.node.v1.SharingRecord
 	(*PurgeReport)(nil),         // 7: dengbei.node.v1.PurgeReport
-	(*CarrierDestruction)(nil),  // 8: dengbei.node.v1.CarrierDestruction
-	(*OtherCopy)(nil),           // 9: dengbei.node.v1.OtherCopy
-	(*PlaceSearch)(nil),         // 10: dengbei.node.v1.PlaceSearch
+	nil,                         // 8: dengbei.node.v1.RecordPurge.CentreNamesEntry
+	(*CarrierDestruction)(nil),  // 9: dengbei.node.v1.CarrierDestruction
+	(*OtherCopy)(nil),           // 10: dengbei.node.v1.OtherCopy
+	(*PlaceSearch)(nil),         // 11: dengbei.node.v1.PlaceSearch
+	(*CarrierNote)(nil),         // 12: dengbei.node.v1.CarrierNote
 }
 var file_node_nodepb_purge_proto_depIdxs = []int32{
 	5,  // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
 	6,  // 1: dengbei.node.v1.RecordPurge.sharing:type_name -> dengbei.node.v1.SharingRecord
-	8,  // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
-	9,  // 3: dengbei.node.v1.RecordPurge.open_places:type_name -> dengbei.node.v1.OtherCopy
+	9,  // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	10, // 3: dengbei.node.v1.RecordPurge.open_places:type_name -> dengbei.node.v1.OtherCopy
 	4,  // 4: dengbei.node.v1.RecordPurge.lost_work:type_name -> dengbei.node.v1.StaffWork
 	4,  // 5: dengbei.node.v1.RecordPurge.kept_work:type_name -> dengbei.node.v1.StaffWork
-	10, // 6: dengbei.node.v1.RecordPurge.searches:type_name -> dengbei.node.v1.PlaceSearch
-	3,  // 7: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
-	0,  // 8: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
-	1,  // 9: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
-	0,  // 10: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
-	2,  // 11: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
-	2,  // 12: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
-	3,  // 13: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 14: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 15: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 16: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
-	7,  // 17: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
-	13, // [13:18] is the sub-list for method output_type
-	8,  // [8:13] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	11, // 6: dengbei.node.v1.RecordPurge.searches:type_name -> dengbei.node.v1.PlaceSearch
+	12, // 7: dengbei.node.v1.RecordPurge.carrier_notes:type_name -> dengbei.node.v1.CarrierNote
+	8,  // 8: dengbei.node.v1.RecordPurge.centre_names:type_name -> dengbei.node.v1.RecordPurge.CentreNamesEntry
+	3,  // 9: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
+	0,  // 10: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
+	1,  // 11: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
+	0,  // 12: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
+	2,  // 13: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
+	2,  // 14: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
+	3,  // 15: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 16: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 17: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 18: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
+	7,  // 19: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
+	15, // [15:20] is the sub-list for method output_type
+	10, // [10:15] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_purge_proto_init() }
@@ -1015,7 +1049,7 @@ func file_node_nodepb_purge_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_purge_proto_rawDesc), len(file_node_nodepb_purge_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

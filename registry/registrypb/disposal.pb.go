@@ -958,14 +958,15 @@ func (x *Remains) GetVolume() string {
 	return ""
 }
 
-// RemainsSearch is what the owner has found in its data directory after a disposal or purge. Level 9.
+// RemainsSearch is where the owner has found the content of a disposal or purge: in its data directory, or on machines and media. Level 9.
 type RemainsSearch struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Authority        string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
 	Repository       string                 `protobuf:"bytes,2,opt,name=repository,proto3" json:"repository,omitempty"`
 	ManifestSequence uint64                 `protobuf:"varint,3,opt,name=manifest_sequence,json=manifestSequence,proto3" json:"manifest_sequence,omitempty"` // of the order
-	Number           uint32                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`                                             // how many searches that order had before
+	Number           uint32                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`                                             // how many searches of its kind that order had before
 	Sealed           []byte                 `protobuf:"bytes,5,opt,name=sealed,proto3" json:"sealed,omitempty"`                                              // age: the places and what was found, to the authority and its superiors
+	OfCopies         bool                   `protobuf:"varint,6,opt,name=of_copies,json=ofCopies,proto3" json:"of_copies,omitempty"`                         // it lists machines, media and copies that were given out, and not the data directory
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1033,6 +1034,13 @@ func (x *RemainsSearch) GetSealed() []byte {
 		return x.Sealed
 	}
 	return nil
+}
+
+func (x *RemainsSearch) GetOfCopies() bool {
+	if x != nil {
+		return x.OfCopies
+	}
+	return false
 }
 
 // OrderTerms are what every deletion order (销毁令) has from level 4 on.
@@ -1456,7 +1464,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12%\n" +
 	"\x0eunlisted_packs\x18\x02 \x01(\x04R\runlistedPacks\x12\x16\n" +
-	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xaa\x01\n" +
+	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xc7\x01\n" +
 	"\rRemainsSearch\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x1e\n" +
 	"\n" +
@@ -1464,7 +1472,8 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"repository\x12+\n" +
 	"\x11manifest_sequence\x18\x03 \x01(\x04R\x10manifestSequence\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\rR\x06number\x12\x16\n" +
-	"\x06sealed\x18\x05 \x01(\fR\x06sealed\"\x98\x03\n" +
+	"\x06sealed\x18\x05 \x01(\fR\x06sealed\x12\x1b\n" +
+	"\tof_copies\x18\x06 \x01(\bR\bofCopies\"\x98\x03\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +

@@ -44,7 +44,8 @@ func (c *Contents) Has(authority string, seq uint64) bool {
 type Destruction struct {
 	Witnesses [2]string `json:"witnesses"`
 	By        string    `json:"by"`
-	Lost      bool      `json:"lost,omitempty"` // it could not be found, and may still exist
+	ByName    string    `json:"by_name,omitempty"` // the officer's name then
+	Lost      bool      `json:"lost,omitempty"`    // it could not be found, and may still exist
 }
 
 // Coverage is the records that some media have together.
