@@ -169,6 +169,20 @@ func TestANewPlanEntersTheHoldThatAKilledRunHasMissed(t *testing.T) {
 	h.wantHeld(false)
 }
 
+func TestADiscardedImportEntersTheHoldThatAKilledRunHasMissed(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 1)
+	h.register()
+	h.put("目录.csv", "档号,题名,"+itemlist.HeldElement+"\n"+holdingCode(1)+",章程,2020-03-05\n")
+	h.registerAsRelease04(func([]*importplan.Item) {})
+	h.awaitLists()
+	h.wantHeld(false)
+
+	must(t, errorOf(h.imports.Discard(h.ctx, &nodepb.ImportRequest{Id: h.id})))
+	h.wantHeld(true)
+}
+
 func TestAScanThatHasComeBackIsWithdrawn(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

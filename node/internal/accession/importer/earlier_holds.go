@@ -53,6 +53,22 @@ func (s *Service) holdIfMissed(ctx context.Context, rec *registrypb.Record, sinc
 	return s.holdAsEarlier(ctx, rec.GetNumber(), since, "system")
 }
 
+// holdAllMissed is [Service.holdIfMissed] before an import is discarded, after which no run or plan would come.
+func (s *Service) holdAllMissed(ctx context.Context, t *task) error {
+	if s.status(t).GetState() == "done" {
+		return nil
+	}
+	if err := s.catchUp(ctx); err != nil { // records in flight are registered first
+		return err
+	}
+
+	records, err := s.index.recordsOf(t.id)
+	if err != nil || len(records) == 0 {
+		return err
+	}
+	return s.index.addFingerprints(ctx, s.holdIfMissed)
+}
+
 func holdPrefix(number string) []byte {
 	sum := sha256.Sum256([]byte("dengbei/earlier-hold/v1\n" + number))
 	return sum[:8]

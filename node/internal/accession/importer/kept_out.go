@@ -274,10 +274,13 @@ func (s *Service) excludeAll(ctx context.Context) error {
 	return nil
 }
 
-// mayDiscard registers the answers and questions that would be deleted.
+// mayDiscard registers the answers, questions and holds that would be forgotten.
 func (s *Service) mayDiscard(ctx context.Context, t *task) error {
 	if numbers := s.toPurge(t.current()); len(numbers) > 0 { // their task would go with it
 		return message.New("imports.discard_classified", "record", numbers[0]).Wrap(rpc.ErrState)
+	}
+	if err := s.holdAllMissed(ctx, t); err != nil {
+		return err
 	}
 	return s.excludeOpen(ctx, t)
 }
