@@ -186,6 +186,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitPlan(k.PutPlan)
 	case *registrypb.Command_PutAuthorityChain:
 		return s.admitCode(k.PutAuthorityChain.GetAuthority())
+	case *registrypb.Command_PutImportReport:
+		return s.admitCode(k.PutImportReport.GetCentre())
 	case *registrypb.Command_PutProfile:
 		return s.admitCode(k.PutProfile.GetCode())
 	case *registrypb.Command_ChangeAddress:

@@ -243,6 +243,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putPlan(k.PutPlan)
 	case *registrypb.Command_PutAuthorityChain:
 		return t.putAuthorityChain(k.PutAuthorityChain)
+	case *registrypb.Command_PutImportReport:
+		return t.putImportReport(k.PutImportReport)
 	case *registrypb.Command_PutProfile:
 		return t.putProfile(k.PutProfile)
 	case *registrypb.Command_ChangeAddress:

@@ -227,6 +227,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.PutPlan)
 	case *registrypb.Command_PutAuthorityChain:
 		return unknownIn(k.PutAuthorityChain)
+	case *registrypb.Command_PutImportReport:
+		return unknownIn(k.PutImportReport)
 	case *registrypb.Command_PutProfile:
 		return unknownIn(k.PutProfile)
 	case *registrypb.Command_ChangeAddress:

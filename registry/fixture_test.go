@@ -209,6 +209,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutGuardStep{PutGuardStep: k}
 	case *registrypb.PutPasses:
 		c.Kind = &registrypb.Command_PutPasses{PutPasses: k}
+	case *registrypb.ImportReport:
+		c.Kind = &registrypb.Command_PutImportReport{PutImportReport: k}
 	case *registrypb.Profile:
 		c.Kind = &registrypb.Command_PutProfile{PutProfile: k}
 	case *registrypb.AuthorityChain:

@@ -96,6 +96,8 @@ const (
 	keyLostRecord    = 0xf1 // seq of a record → nothing, while it is lost
 	keyGivenUpHolder = 0xf2 // owner, holder → the newest GiveUp that names it
 
+	keyImportReport = 0xfb // centre, ID of an import → ImportReport
+
 	keyExclusion      = 0xf3 // authority, ID → Exclusion
 	keyExcludedDigest = 0xf4 // authority, digest, reason, ID of an exclusion that has it → nothing
 	keyExclusionKey   = 0xf5 // authority, name of a key that its exclusions use → nothing

@@ -39,6 +39,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetPutRemainsSearch() != nil {
 		return remainsSearchLevel
 	}
+	if c.GetPutImportReport() != nil {
+		return importReportLevel
+	}
 	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read
 	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() {
 		return replacedRemovalLevel

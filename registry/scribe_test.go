@@ -91,6 +91,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started+2, testSubmission("old", 3, max(1, g.next(RepositoryID(shangcheng, "standard", 1))))), cmd(started+2, testRepository(shangcheng, 1))))
 	add(entry(cmd(started+2, testOffer("341000")), cmd(started+2, testArrival(1, "341000"))))
 	add(entry(cmd(started+2, testStep(1, "a")), cmd(started+2, testStep(3, "b")), cmd(started+2, testStep(2, "c")), cmd(started+2, testStep(2, "d"))))
+	add(entry(cmd(started+2, testImportReport(shangcheng, "a", "report"))))
 	add(entry(testTransferOutcomes(g.t, g.s, started+2)...))
 	add(entry(testAssignmentOutcomes(g.t, g.s, started+2)...))
 	for _, c := range testDisposal(g.s, started+3, "old") {

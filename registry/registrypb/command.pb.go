@@ -133,6 +133,7 @@ type Command struct {
 	//	*Command_PutPlan
 	//	*Command_PutLogbookHead
 	//	*Command_PutProfile
+	//	*Command_PutImportReport
 	//	*Command_RefundRestore
 	//	*Command_ChangeAddress
 	//	*Command_PutAuthorityChain
@@ -729,6 +730,15 @@ func (x *Command) GetPutProfile() *Profile {
 	return nil
 }
 
+func (x *Command) GetPutImportReport() *ImportReport {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutImportReport); ok {
+			return x.PutImportReport
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetRefundRestore() *RefundRestore {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_RefundRestore); ok {
@@ -1204,6 +1214,10 @@ type Command_PutProfile struct {
 	PutProfile *Profile `protobuf:"bytes,215,opt,name=put_profile,json=putProfile,proto3,oneof"`
 }
 
+type Command_PutImportReport struct {
+	PutImportReport *ImportReport `protobuf:"bytes,390,opt,name=put_import_report,json=putImportReport,proto3,oneof"`
+}
+
 type Command_RefundRestore struct {
 	RefundRestore *RefundRestore `protobuf:"bytes,216,opt,name=refund_restore,json=refundRestore,proto3,oneof"`
 }
@@ -1425,6 +1439,8 @@ func (*Command_PutPlan) isCommand_Kind() {}
 func (*Command_PutLogbookHead) isCommand_Kind() {}
 
 func (*Command_PutProfile) isCommand_Kind() {}
+
+func (*Command_PutImportReport) isCommand_Kind() {}
 
 func (*Command_RefundRestore) isCommand_Kind() {}
 
@@ -7836,7 +7852,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xee0\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xc01\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\"\n" +
 	"\fclock_millis\x18\xb7\x02 \x01(\x03R\vclockMillis\x12H\n" +
@@ -7906,7 +7922,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\bput_plan\x18q \x01(\v2\x19.dengbei.registry.v1.PlanH\x00R\aputPlan\x12L\n" +
 	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12@\n" +
 	"\vput_profile\x18\xd7\x01 \x01(\v2\x1c.dengbei.registry.v1.ProfileH\x00R\n" +
-	"putProfile\x12L\n" +
+	"putProfile\x12P\n" +
+	"\x11put_import_report\x18\x86\x03 \x01(\v2!.dengbei.registry.v1.ImportReportH\x00R\x0fputImportReport\x12L\n" +
 	"\x0erefund_restore\x18\xd8\x01 \x01(\v2\".dengbei.registry.v1.RefundRestoreH\x00R\rrefundRestore\x12L\n" +
 	"\x0echange_address\x18\xdc\x01 \x01(\v2\".dengbei.registry.v1.ChangeAddressH\x00R\rchangeAddress\x12V\n" +
 	"\x13put_authority_chain\x18\xe1\x01 \x01(\v2#.dengbei.registry.v1.AuthorityChainH\x00R\x11putAuthorityChain\x12;\n" +
@@ -8679,43 +8696,44 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Plan)(nil),                // 91: dengbei.registry.v1.Plan
 	(*LogbookHead)(nil),         // 92: dengbei.registry.v1.LogbookHead
 	(*Profile)(nil),             // 93: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 94: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 95: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 96: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 97: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 98: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 99: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 100: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 101: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 102: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 103: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 104: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 105: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 106: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 107: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 108: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 109: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 110: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 111: dengbei.registry.v1.ConfirmPurge
-	(*KeepWork)(nil),            // 112: dengbei.registry.v1.KeepWork
-	(*FinishWork)(nil),          // 113: dengbei.registry.v1.FinishWork
-	(*LinkItems)(nil),           // 114: dengbei.registry.v1.LinkItems
-	(*RemainsSearch)(nil),       // 115: dengbei.registry.v1.RemainsSearch
-	(*Division)(nil),            // 116: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 117: dengbei.registry.v1.Browser
-	(*Predecessor)(nil),         // 118: dengbei.registry.v1.Predecessor
-	(*ItemLinks)(nil),           // 119: dengbei.registry.v1.ItemLinks
-	(*Lack)(nil),                // 120: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 121: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 122: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 123: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 124: dengbei.registry.v1.ItemVerdict
-	(*ItemLink)(nil),            // 125: dengbei.registry.v1.ItemLink
-	(*Corrections)(nil),         // 126: dengbei.registry.v1.Corrections
-	(OrderReason)(0),            // 127: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 128: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 129: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 130: dengbei.registry.v1.OrderTerms
+	(*ImportReport)(nil),        // 94: dengbei.registry.v1.ImportReport
+	(*RefundRestore)(nil),       // 95: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 96: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 97: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 98: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 99: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 100: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 101: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 102: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 103: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 104: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 105: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 106: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 107: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 108: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 109: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 110: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 111: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 112: dengbei.registry.v1.ConfirmPurge
+	(*KeepWork)(nil),            // 113: dengbei.registry.v1.KeepWork
+	(*FinishWork)(nil),          // 114: dengbei.registry.v1.FinishWork
+	(*LinkItems)(nil),           // 115: dengbei.registry.v1.LinkItems
+	(*RemainsSearch)(nil),       // 116: dengbei.registry.v1.RemainsSearch
+	(*Division)(nil),            // 117: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 118: dengbei.registry.v1.Browser
+	(*Predecessor)(nil),         // 119: dengbei.registry.v1.Predecessor
+	(*ItemLinks)(nil),           // 120: dengbei.registry.v1.ItemLinks
+	(*Lack)(nil),                // 121: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 122: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 123: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 124: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 125: dengbei.registry.v1.ItemVerdict
+	(*ItemLink)(nil),            // 126: dengbei.registry.v1.ItemLink
+	(*Corrections)(nil),         // 127: dengbei.registry.v1.Corrections
+	(OrderReason)(0),            // 128: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 129: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 130: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 131: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8776,99 +8794,100 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	91,  // 55: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
 	92,  // 56: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
 	93,  // 57: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	94,  // 58: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 59: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	71,  // 60: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	95,  // 61: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	96,  // 62: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	97,  // 63: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	98,  // 64: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	99,  // 65: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	100, // 66: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 67: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	101, // 68: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	102, // 69: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	103, // 70: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	31,  // 71: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	67,  // 72: dengbei.registry.v1.Command.correct_items:type_name -> dengbei.registry.v1.CorrectItems
-	104, // 73: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	105, // 74: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	106, // 75: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	107, // 76: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	108, // 77: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	109, // 78: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	110, // 79: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	111, // 80: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	112, // 81: dengbei.registry.v1.Command.keep_work:type_name -> dengbei.registry.v1.KeepWork
-	113, // 82: dengbei.registry.v1.Command.finish_work:type_name -> dengbei.registry.v1.FinishWork
-	114, // 83: dengbei.registry.v1.Command.link_items:type_name -> dengbei.registry.v1.LinkItems
-	115, // 84: dengbei.registry.v1.Command.put_remains_search:type_name -> dengbei.registry.v1.RemainsSearch
-	3,   // 85: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	116, // 86: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 87: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 88: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 89: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	117, // 90: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 91: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 92: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	39,  // 93: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 94: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 95: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 96: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 97: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 98: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	30,  // 99: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 100: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 101: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	26,  // 102: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	118, // 103: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	119, // 104: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
-	24,  // 105: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 106: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	120, // 107: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	32,  // 108: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	121, // 109: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 110: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	122, // 111: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	30,  // 112: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	33,  // 113: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	122, // 114: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	34,  // 115: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	123, // 116: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	27,  // 117: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	26,  // 118: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	83,  // 119: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	124, // 120: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	118, // 121: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	125, // 122: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
-	125, // 123: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
-	125, // 124: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
-	122, // 125: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
-	39,  // 126: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 127: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 128: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 129: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 130: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 131: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 132: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 133: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 134: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 135: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 136: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 137: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
-	126, // 138: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
-	24,  // 139: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 140: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	127, // 141: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	128, // 142: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 143: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	129, // 144: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	130, // 145: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	146, // [146:146] is the sub-list for method output_type
-	146, // [146:146] is the sub-list for method input_type
-	146, // [146:146] is the sub-list for extension type_name
-	146, // [146:146] is the sub-list for extension extendee
-	0,   // [0:146] is the sub-list for field type_name
+	94,  // 58: dengbei.registry.v1.Command.put_import_report:type_name -> dengbei.registry.v1.ImportReport
+	95,  // 59: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 60: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	71,  // 61: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	96,  // 62: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	97,  // 63: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	98,  // 64: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	99,  // 65: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	100, // 66: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	101, // 67: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 68: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	102, // 69: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	103, // 70: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	104, // 71: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	31,  // 72: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	67,  // 73: dengbei.registry.v1.Command.correct_items:type_name -> dengbei.registry.v1.CorrectItems
+	105, // 74: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	106, // 75: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	107, // 76: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	108, // 77: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	109, // 78: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	110, // 79: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	111, // 80: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	112, // 81: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	113, // 82: dengbei.registry.v1.Command.keep_work:type_name -> dengbei.registry.v1.KeepWork
+	114, // 83: dengbei.registry.v1.Command.finish_work:type_name -> dengbei.registry.v1.FinishWork
+	115, // 84: dengbei.registry.v1.Command.link_items:type_name -> dengbei.registry.v1.LinkItems
+	116, // 85: dengbei.registry.v1.Command.put_remains_search:type_name -> dengbei.registry.v1.RemainsSearch
+	3,   // 86: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	117, // 87: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 88: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 89: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 90: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	118, // 91: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 92: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 93: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	39,  // 94: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 95: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 96: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 97: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 98: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 99: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	30,  // 100: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 101: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 102: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 103: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	119, // 104: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	120, // 105: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
+	24,  // 106: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 107: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	121, // 108: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 109: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	122, // 110: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 111: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	123, // 112: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 113: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 114: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	123, // 115: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 116: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	124, // 117: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 118: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 119: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	83,  // 120: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	125, // 121: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	119, // 122: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	126, // 123: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
+	126, // 124: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
+	126, // 125: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
+	123, // 126: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
+	39,  // 127: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 128: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 129: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 130: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 131: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 132: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 133: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 134: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 135: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 136: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 137: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 138: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	127, // 139: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 140: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 141: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	128, // 142: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	129, // 143: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 144: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	130, // 145: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	131, // 146: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	147, // [147:147] is the sub-list for method output_type
+	147, // [147:147] is the sub-list for method input_type
+	147, // [147:147] is the sub-list for extension type_name
+	147, // [147:147] is the sub-list for extension extendee
+	0,   // [0:147] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8952,6 +8971,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutPlan)(nil),
 		(*Command_PutLogbookHead)(nil),
 		(*Command_PutProfile)(nil),
+		(*Command_PutImportReport)(nil),
 		(*Command_RefundRestore)(nil),
 		(*Command_ChangeAddress)(nil),
 		(*Command_PutAuthorityChain)(nil),

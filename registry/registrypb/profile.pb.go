@@ -85,6 +85,75 @@ func (x *Profile) GetSealed() []byte {
 	return nil
 }
 
+// ImportReport is the signed report of a finished import. That of a later run replaces it. Level 9.
+type ImportReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
+	Import        string                 `protobuf:"bytes,2,opt,name=import,proto3" json:"import,omitempty"`                                       // ID
+	EndedAtMillis int64                  `protobuf:"varint,3,opt,name=ended_at_millis,json=endedAtMillis,proto3" json:"ended_at_millis,omitempty"` // of the run, by the centre's clock
+	Sealed        []byte                 `protobuf:"bytes,4,opt,name=sealed,proto3" json:"sealed,omitempty"`                                       // age, to the centre and those above it: the report's file, in gzip
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportReport) Reset() {
+	*x = ImportReport{}
+	mi := &file_registry_registrypb_profile_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportReport) ProtoMessage() {}
+
+func (x *ImportReport) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_profile_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
+func (*ImportReport) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_profile_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ImportReport) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *ImportReport) GetImport() string {
+	if x != nil {
+		return x.Import
+	}
+	return ""
+}
+
+func (x *ImportReport) GetEndedAtMillis() int64 {
+	if x != nil {
+		return x.EndedAtMillis
+	}
+	return 0
+}
+
+func (x *ImportReport) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
 var File_registry_registrypb_profile_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_profile_proto_rawDesc = "" +
@@ -93,7 +162,12 @@ const file_registry_registrypb_profile_proto_rawDesc = "" +
 	"\aProfile\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x16\n" +
-	"\x06sealed\x18\x03 \x01(\fR\x06sealedB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x06sealed\x18\x03 \x01(\fR\x06sealed\"~\n" +
+	"\fImportReport\x12\x16\n" +
+	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x16\n" +
+	"\x06import\x18\x02 \x01(\tR\x06import\x12&\n" +
+	"\x0fended_at_millis\x18\x03 \x01(\x03R\rendedAtMillis\x12\x16\n" +
+	"\x06sealed\x18\x04 \x01(\fR\x06sealedB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_profile_proto_rawDescOnce sync.Once
@@ -107,9 +181,10 @@ func file_registry_registrypb_profile_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_profile_proto_rawDescData
 }
 
-var file_registry_registrypb_profile_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_registry_registrypb_profile_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_registry_registrypb_profile_proto_goTypes = []any{
-	(*Profile)(nil), // 0: dengbei.registry.v1.Profile
+	(*Profile)(nil),      // 0: dengbei.registry.v1.Profile
+	(*ImportReport)(nil), // 1: dengbei.registry.v1.ImportReport
 }
 var file_registry_registrypb_profile_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -130,7 +205,7 @@ func file_registry_registrypb_profile_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_profile_proto_rawDesc), len(file_registry_registrypb_profile_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -143,6 +143,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.DrainMember.GetCode()
 	case *registrypb.Command_PutAuthorityChain:
 		code = k.PutAuthorityChain.GetAuthority()
+	case *registrypb.Command_PutImportReport:
+		code = k.PutImportReport.GetCentre()
 	case *registrypb.Command_PutProfile:
 		code = k.PutProfile.GetCode()
 	case *registrypb.Command_ChangeAddress:
