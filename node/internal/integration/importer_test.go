@@ -436,13 +436,14 @@ func TestAFinishedImportStaysFinishedAfterARecovery(t *testing.T) {
 	must(t, os.Rename(h.folder, h.folder+".away"))
 	comeBack(h.imports.Export())
 	comeBack(h.imports.Export())
-	if err := report(); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "need the source") {
-		t.Errorf("Report without the source = %v; want a refusal that asks for it", err)
-	}
+	h.wantAgreement() // nobody has asked for the report before
 
 	asRelease05, err := h.imports.Export()
 	asRelease05[0] = json.RawMessage(strings.Replace(string(asRelease05[0]), `"final"`, `"unknown"`, 1))
 	comeBack(asRelease05, err)
+	if err := report(); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "need the source") {
+		t.Errorf("Report without the source and the sums = %v; want a refusal that asks for the source", err)
+	}
 
 	must(t, os.Rename(h.folder+".away", h.folder))
 	h.planAll()

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"os"
 	"path/filepath"
@@ -107,4 +108,54 @@ func TestAReportAgreesAfterAnAmendment(t *testing.T) {
 	h.plan(h.id)
 	h.want("planned 2/0/1/0 after_deletion:3")
 	h.wantAgreement()
+}
+
+func (h *holdings) signedReport() []byte {
+	h.t.Helper()
+	reply, err := h.imports.Report(h.ctx, &nodepb.ImportRequest{Id: h.id})
+	must(h.t, err)
+	return reply.GetSigned()
+}
+
+func TestAFinishedImportKeepsItsReportThroughAPurgeAndARecovery(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 4, nil)
+	h.awaitLists()
+	first := h.signedReport()
+
+	h.correctByHand(1, "题名", "更正后的题名")
+	h.purgeFirst()
+	h.wantAgreement()
+
+	profile, err := h.imports.Export()
+	h.forget("")
+	must(t, err, h.imports.Reinstate(profile))
+	h.planAll()
+	h.run()
+	h.want("done 4/0/0/0")
+	if due := h.imports.Due(); len(due) > 0 {
+		t.Errorf("the reminders are %v; want none", due)
+	}
+	if again := h.signedReport(); !bytes.Equal(again, first) {
+		t.Errorf("the report is\n%s\nwant the first:\n%s", again, first)
+	}
+}
+
+func TestAnAnswerGivesAFinishedImportANewReport(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 2)
+	h.register()
+	h.write(2, "机密★10年\n二\n")
+	h.plan("")
+	h.start()
+	h.run()
+
+	h.answer("question", 3, "confirmed")
+	r, err := reconciliation.Parse(h.signedReport())
+	must(t, err)
+	if want := []reconciliation.Problem{{Kind: "classified", Count: 1}}; !slices.Equal(r.Problems, want) {
+		t.Errorf("the report's problems are %v; want %v", r.Problems, want)
+	}
 }

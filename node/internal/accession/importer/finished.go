@@ -51,7 +51,7 @@ func finalOfTotals(totals string) *final {
 	return f
 }
 
-// planDue makes a plan. A finished import wants one only for its report, so a source that is gone is no failure.
+// planDue makes a plan. A finished import wants one only for its list of problems, so a source that is gone is no failure.
 func (s *Service) planDue(ctx context.Context, t *task) error {
 	kept := t.current().Outcome.Final
 	if kept == nil {
@@ -93,10 +93,17 @@ func (s *Service) hasLostRecords(ctx context.Context, t *task) (bool, error) {
 	return slices.ContainsFunc(records, func(rec *registrypb.Record) bool { return s.c.Losses.Of(rec) && rec.GetGivenUpAtMillis() == 0 }), err
 }
 
-// wouldReopen reports whether a new plan that nobody has asked for would make a finished import wait for approval. That is wanted only if
-// it has found classified rows, or if release 0.4 has made the approved one, whose items are still to be verified.
+// wouldReopen reports whether a new plan that nobody has asked for would make a finished import wait for approval, or set items aside
+// that were corrected or destroyed since. That is wanted only if it has found classified rows, or if release 0.4 has made the approved
+// one, whose items are still to be verified.
 func (p progress) wouldReopen(built outcome) bool {
-	return p.Outcome.Final != nil && p.plan.Digest() != p.Approval.Plan && len(built.Classified) == 0 && !isOldDigest(p.Approval.Plan)
+	kept := p.Outcome.Final
+	if kept == nil || len(built.Classified) > 0 || isOldDigest(p.Approval.Plan) {
+		return false
+	}
+
+	countsFewer := p.plan.Summary().GetSums().GetRegistered().GetItems() < kept.Sums.GetRegistered().GetItems()
+	return p.plan.Digest() != p.Approval.Plan || countsFewer
 }
 
 // stayFinished drops such a plan.

@@ -23,7 +23,7 @@ import (
 func (s *Service) PlanAll(ctx context.Context) error {
 	for _, t := range s.all() {
 		epoch, err := epochOf(s.c.Ledger.State())
-		if p := t.current(); err == nil && p.planned() && (p.Outcome.Epoch < epoch || s.planDamaged(p)) {
+		if p := t.current(); err == nil && p.planned() && (s.mayCountLost(ctx, t, epoch) || s.planDamaged(p)) {
 			if err := t.replan(func(*state) {}); err != nil {
 				return err
 			}
@@ -35,6 +35,19 @@ func (s *Service) PlanAll(ctx context.Context) error {
 		err = s.excludeAll(ctx)
 	}
 	return errors.Join(err, s.each(ctx, progress.unplanned, s.planDue))
+}
+
+// mayCountLost reports whether a plan is older than the last recovery of the network. A stored report has followed all its records
+// in the log, so a registry that has it has lost none of them.
+func (s *Service) mayCountLost(ctx context.Context, t *task, epoch int64) bool {
+	if t.current().Outcome.Epoch >= epoch {
+		return false
+	}
+	stored, err := s.storedReport(ctx, t)
+	if err != nil || stored == nil {
+		return true
+	}
+	return t.update(func(st *state) { st.Outcome.Epoch = epoch }) != nil
 }
 
 // planDamaged reports and logs that a plan has met damage since it was opened.

@@ -26,9 +26,9 @@ const (
 	maxInFlightBytes = 8 << 30
 )
 
-// RunAll takes over the approved changes, and runs the approved imports.
+// RunAll takes over the approved changes, runs the approved imports, and stores the reports of the finished ones.
 func (s *Service) RunAll(ctx context.Context) error {
-	return errors.Join(s.each(ctx, progress.takingOver, s.takeOverAll), s.runApproved(ctx))
+	return errors.Join(s.each(ctx, progress.takingOver, s.takeOverAll), s.runApproved(ctx), s.storeReports(ctx))
 }
 
 // runApproved runs imports until nothing of them waits, or they are paused or outside their hours.

@@ -16,14 +16,12 @@ import (
 
 	"dengbei/node/durable"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/internal/accession/importreport"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
-	"dengbei/registry/papers/reconciliation"
 )
 
 // Server is the gRPC services Imports, ImportChecks and ImportChanges.
@@ -292,57 +290,6 @@ func (s *Service) limit(t *task, limits *nodepb.ImportLimits, change func(*state
 	})
 	defer s.wake()
 	return s.status(t), nil
-}
-
-// Report implements [nodepb.ImportsServer]. A run stands still meanwhile.
-func (s Server) Report(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.ImportReport, error) {
-	t, _, err := s.planned(ctx, req.GetId())
-	if err != nil {
-		return nil, err
-	}
-	defer s.wake()
-	reply := &nodepb.ImportReport{}
-	err = t.hold(ctx, func() (err error) {
-		reply.Signed, err = s.report(ctx, t)
-		return err
-	})
-	return reply, err
-}
-
-func (s *Service) report(ctx context.Context, t *task) ([]byte, error) {
-	p := t.current()
-	if !p.planned() {
-		return nil, p.errNoPlan()
-	}
-	if err := s.newRun(t).reconcile(ctx); err != nil {
-		return nil, err
-	}
-	records, err := s.index.recordsOf(t.id)
-	if err != nil {
-		return nil, err
-	}
-	f := importreport.Figures{Status: s.status(t), Problems: p.plan.Problems, Item: p.plan.Item}
-	if f.Groups, err = p.plan.Groups(); err != nil {
-		return nil, err
-	}
-	if f.Records, err = p.plan.Records(); err != nil {
-		return nil, err
-	}
-	for _, rec := range records {
-		f.Records = append(f.Records, rec.GetNumber())
-	}
-	f.Records = slices.DeleteFunc(f.Records, func(number string) bool { return s.c.Losses.Has(number) })
-	err = p.plan.Catalogues(func(path string, sum []byte) {
-		f.Catalogues = append(f.Catalogues, reconciliation.Catalogue{Path: path, SHA256: fmt.Sprintf("%x", sum)})
-	})
-	if err != nil {
-		return nil, err
-	}
-	signed, err := importreport.Signer{Centre: s.c.Node.Centre, Keys: s.c.Keys, Ledger: s.c.Ledger, Lists: s.c.Lists}.Sign(ctx, f)
-	if err != nil {
-		return nil, err
-	}
-	return signed, t.update(func(st *state) { st.Outcome.Reported = true })
 }
 
 // Discard implements [nodepb.ImportsServer]. A record that is accepted already is still registered.

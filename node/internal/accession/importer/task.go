@@ -111,6 +111,8 @@ type progress struct {
 	discarded bool
 	excluded  bool // see [Service.excludeAll]
 
+	reportedFinish string // see [Service.storeReports]
+
 	why        error     // the last attempt has failed
 	waits      bool      // nothing was read since then
 	stalledAt  time.Time // of the first failure since a record was finished
