@@ -42,6 +42,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetPutImportReport() != nil {
 		return importReportLevel
 	}
+	if c.GetReleaseRecords().GetTerms().GetLate() {
+		return lateOrderLevel
+	}
 	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read
 	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() {
 		return replacedRemovalLevel

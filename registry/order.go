@@ -115,6 +115,8 @@ func (t *tx) checkOrder(c *registrypb.ReleaseRecords) (o checkedOrder, refused R
 		return o, refused
 	}
 	switch {
+	case c.GetTerms().GetLate():
+		refused = t.checkLate(o.disposal, c)
 	case c.GetTerms().GetRepeats() != 0:
 		refused = t.checkRepeat(c)
 	case reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL:

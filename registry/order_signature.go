@@ -43,6 +43,9 @@ func orderStatementV2(origin string, c *registrypb.ReleaseRecords) []byte {
 	if lost := terms.GetRepeats(); lost != 0 {
 		b = appendLine(b, "repeats", strconv.FormatUint(lost, 10))
 	}
+	if terms.GetLate() {
+		b = appendLine(b, "late", "content")
+	}
 	if purge := terms.GetPurge(); purge != nil {
 		b = appendLine(b, "purge", strconv.FormatUint(purge.GetSeq(), 10))
 		for _, x := range purge.GetTexts() {

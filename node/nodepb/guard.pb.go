@@ -382,6 +382,8 @@ type DeletionRequest struct {
 	RepositoryBytes uint64                 `protobuf:"varint,14,opt,name=repository_bytes,json=repositoryBytes,proto3" json:"repository_bytes,omitempty"`
 	Excessive       bool                   `protobuf:"varint,15,opt,name=excessive,proto3" json:"excessive,omitempty"` // the records and what was stored anew do not explain the amount
 	AskedAtMillis   int64                  `protobuf:"varint,16,opt,name=asked_at_millis,json=askedAtMillis,proto3" json:"asked_at_millis,omitempty"`
+	After           uint64                 `protobuf:"varint,17,opt,name=after,proto3" json:"after,omitempty"` // the repository's newest manifest at that time
+	Again           bool                   `protobuf:"varint,18,opt,name=again,proto3" json:"again,omitempty"` // the disposal or purge was carried out before, and its content has come back
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -526,6 +528,20 @@ func (x *DeletionRequest) GetAskedAtMillis() int64 {
 		return x.AskedAtMillis
 	}
 	return 0
+}
+
+func (x *DeletionRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *DeletionRequest) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
 }
 
 // WaitingOrders are the orders about one repository that this holder has not obeyed yet.
@@ -736,7 +752,7 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"\arevoked\x18\x06 \x01(\bR\arevoked\x12\x1c\n" +
 	"\tsuspended\x18\a \x01(\bR\tsuspended\x12\x14\n" +
 	"\x05below\x18\b \x01(\bR\x05below\x12'\n" +
-	"\x0fabsent_guardian\x18\t \x01(\tR\x0eabsentGuardian\"\xf7\x03\n" +
+	"\x0fabsent_guardian\x18\t \x01(\tR\x0eabsentGuardian\"\xa3\x04\n" +
 	"\x0fDeletionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x14\n" +
@@ -757,7 +773,9 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"\x10repository_files\x18\r \x01(\x04R\x0frepositoryFiles\x12)\n" +
 	"\x10repository_bytes\x18\x0e \x01(\x04R\x0frepositoryBytes\x12\x1c\n" +
 	"\texcessive\x18\x0f \x01(\bR\texcessive\x12&\n" +
-	"\x0fasked_at_millis\x18\x10 \x01(\x03R\raskedAtMillis\"\xea\x02\n" +
+	"\x0fasked_at_millis\x18\x10 \x01(\x03R\raskedAtMillis\x12\x14\n" +
+	"\x05after\x18\x11 \x01(\x04R\x05after\x12\x14\n" +
+	"\x05again\x18\x12 \x01(\bR\x05again\"\xea\x02\n" +
 	"\rWaitingOrders\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x1e\n" +
 	"\n" +

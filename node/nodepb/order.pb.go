@@ -27,6 +27,7 @@ type CountersignRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Order         []byte                 `protobuf:"bytes,1,opt,name=order,proto3" json:"order,omitempty"`       // an encoded ReleaseRecords, signed by its authority
 	Document      []byte                 `protobuf:"bytes,2,opt,name=document,proto3" json:"document,omitempty"` // of its manifest, if a person has to agree
+	Offset        uint64                 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`    // bytes of the document that OrderDocuments.Keep has brought before
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -73,6 +74,13 @@ func (x *CountersignRequest) GetDocument() []byte {
 		return x.Document
 	}
 	return nil
+}
+
+func (x *CountersignRequest) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
 }
 
 type CountersignReply struct {
@@ -138,6 +146,8 @@ func (x *CountersignReply) GetWaits() bool {
 type KeepDocumentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Document      []byte                 `protobuf:"bytes,1,opt,name=document,proto3" json:"document,omitempty"` // of the order's manifest
+	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`    // bytes of the document that earlier calls have brought
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`        // the document goes on in the next call, which may also be a Countersign
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -177,6 +187,20 @@ func (x *KeepDocumentRequest) GetDocument() []byte {
 		return x.Document
 	}
 	return nil
+}
+
+func (x *KeepDocumentRequest) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *KeepDocumentRequest) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
 }
 
 type KeepDocumentReply struct {
@@ -219,16 +243,19 @@ var File_node_nodepb_order_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_order_proto_rawDesc = "" +
 	"\n" +
-	"\x17node/nodepb/order.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"F\n" +
+	"\x17node/nodepb/order.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"^\n" +
 	"\x12CountersignRequest\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\fR\x05order\x12\x1a\n" +
-	"\bdocument\x18\x02 \x01(\fR\bdocument\"c\n" +
+	"\bdocument\x18\x02 \x01(\fR\bdocument\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x04R\x06offset\"c\n" +
 	"\x10CountersignReply\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x1b\n" +
 	"\tagreed_by\x18\x02 \x01(\tR\bagreedBy\x12\x14\n" +
-	"\x05waits\x18\x03 \x01(\bR\x05waits\"1\n" +
+	"\x05waits\x18\x03 \x01(\bR\x05waits\"]\n" +
 	"\x13KeepDocumentRequest\x12\x1a\n" +
-	"\bdocument\x18\x01 \x01(\fR\bdocument\"\x13\n" +
+	"\bdocument\x18\x01 \x01(\fR\bdocument\x12\x16\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\x13\n" +
 	"\x11KeepDocumentReply2j\n" +
 	"\x06Orders\x12`\n" +
 	"\vCountersign\x12#.dengbei.node.v1.CountersignRequest\x1a!.dengbei.node.v1.CountersignReply\"\t\u0083\x1c\x05\n" +

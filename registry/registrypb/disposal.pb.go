@@ -1056,6 +1056,7 @@ type OrderTerms struct {
 	IssuerSerial     uint64                 `protobuf:"varint,7,opt,name=issuer_serial,json=issuerSerial,proto3" json:"issuer_serial,omitempty"`         // of the node that has issued a disposal or purge; level 7
 	IssuerSignature  []byte                 `protobuf:"bytes,8,opt,name=issuer_signature,json=issuerSignature,proto3" json:"issuer_signature,omitempty"` // by that node's receipt key; only the node that replaces it checks this
 	Repeats          uint64                 `protobuf:"varint,9,opt,name=repeats,proto3" json:"repeats,omitempty"`                                       // manifest of the disposal or purge whose list of files is lost; level 8
+	Late             bool                   `protobuf:"varint,10,opt,name=late,proto3" json:"late,omitempty"`                                            // it carries a finished disposal or purge out on content that has turned up since; level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1158,6 +1159,13 @@ func (x *OrderTerms) GetRepeats() uint64 {
 		return x.Repeats
 	}
 	return 0
+}
+
+func (x *OrderTerms) GetLate() bool {
+	if x != nil {
+		return x.Late
+	}
+	return false
 }
 
 // Disposal is an appraisal as the state keeps it, with what came of it.
@@ -1473,7 +1481,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\x11manifest_sequence\x18\x03 \x01(\x04R\x10manifestSequence\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\rR\x06number\x12\x16\n" +
 	"\x06sealed\x18\x05 \x01(\fR\x06sealed\x12\x1b\n" +
-	"\tof_copies\x18\x06 \x01(\bR\bofCopies\"\x98\x03\n" +
+	"\tof_copies\x18\x06 \x01(\bR\bofCopies\"\xac\x03\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +
@@ -1485,7 +1493,9 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\tagreed_by\x18\x06 \x01(\tR\bagreedBy\x12#\n" +
 	"\rissuer_serial\x18\a \x01(\x04R\fissuerSerial\x12)\n" +
 	"\x10issuer_signature\x18\b \x01(\fR\x0fissuerSignature\x12\x18\n" +
-	"\arepeats\x18\t \x01(\x04R\arepeats\"\xde\x02\n" +
+	"\arepeats\x18\t \x01(\x04R\arepeats\x12\x12\n" +
+	"\x04late\x18\n" +
+	" \x01(\bR\x04late\"\xde\x02\n" +
 	"\bDisposal\x12<\n" +
 	"\tappraisal\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AppraisalR\tappraisal\x12@\n" +
 	"\bapproval\x18\x02 \x01(\v2$.dengbei.registry.v1.DecideAppraisalR\bapproval\x12,\n" +
