@@ -8,7 +8,8 @@ import (
 	"slices"
 )
 
-// DropText deletes the text of some items of a record, and leaves their metadata. Once it returns nil, the files hold nothing of that text.
+// DropText deletes the text of some items of a record, and leaves their metadata. Once it returns nil, the files hold nothing of that text
+// but single terms, which [Index.RenewKeys] takes out.
 func (x *Index) DropText(ctx context.Context, record uint64, ordinals []uint32) error {
 	var err error
 	for some := range slices.Chunk(ordinals, purgeBatch) {
@@ -34,6 +35,9 @@ func (w *writer) dropText(record uint64, ordinals []uint32) error {
 		}
 		if err != nil {
 			return err
+		}
+		if e.hasText || !e.Destroyed { // this is repeated after each start
+			w.exec(countDeletion)
 		}
 		w.dropScans(e.key, e.key)
 		w.setText(&e, "", false)

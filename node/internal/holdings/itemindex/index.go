@@ -46,6 +46,7 @@ type Index struct {
 	dir  string
 	opts Options
 	db   *catalogue.CheckedDB
+	keys keyPass
 
 	mu      sync.Mutex // guards changed
 	changed chan struct{}
@@ -87,7 +88,7 @@ INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 
 
 // addedSchemas are those that an index of any version may lack.
 const addedSchemas = assignmentSchema + correctionSchema + leftOutSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema +
-	renditionSchema + appraisalSchema
+	renditionSchema + appraisalSchema + pageKeySchema
 
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)

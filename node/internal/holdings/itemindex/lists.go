@@ -108,8 +108,11 @@ const purgeBatch = 32
 // files hold nothing of them.
 func (x *Index) Purge(ctx context.Context) (more bool, err error) {
 	seqs, err := view(ctx, x, func(tx *sql.Tx) ([]uint64, error) { return column[uint64](ctx, tx, "SELECT seq FROM purging LIMIT 1") })
-	if err != nil || len(seqs) == 0 {
+	if err != nil {
 		return false, err
+	}
+	if len(seqs) == 0 {
+		return x.RenewKeys(ctx)
 	}
 	seq, empty := seqs[0], false
 	err = x.update(ctx, func(w *writer) error {
@@ -123,7 +126,11 @@ func (x *Index) Purge(ctx context.Context) (more bool, err error) {
 	})
 	if err == nil && empty { // the record stays marked until the WAL is empty too, so that a crash repeats this
 		if err = x.truncateWAL(); err == nil {
-			err = x.update(ctx, func(w *writer) error { w.exec("DELETE FROM purging WHERE seq = ?", seq); return nil })
+			err = x.update(ctx, func(w *writer) error {
+				w.exec("DELETE FROM purging WHERE seq = ?", seq)
+				w.exec(countDeletion)
+				return nil
+			})
 		}
 	}
 	if err != nil {

@@ -45,7 +45,8 @@ func (x *Index) Withhold(ctx context.Context, seq uint64, blocked bool) error {
 func (x *Index) Holds(ctx context.Context, seq uint64) (bool, error) {
 	return view(ctx, x, func(tx *sql.Tx) (holds bool, err error) {
 		// Its later versions may have had its text.
-		err = tx.QueryRow("SELECT EXISTS (SELECT 1 FROM purging WHERE seq >= ?) OR EXISTS (SELECT 1 FROM item WHERE id BETWEEN ? AND ?)",
+		err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM purging WHERE seq >= ?) OR EXISTS (SELECT 1 FROM item WHERE id BETWEEN ? AND ?)
+			OR (SELECT deletions > 0 FROM stale_keys)`,
 			seq, keyOf(seq, 0), keyOf(seq, maxOrdinal)).Scan(&holds)
 		return holds, err
 	})
