@@ -249,15 +249,18 @@ type Outcome struct {
 
 // Settle stores outcomes in one transaction, which is durable when it returns. It may be repeated. It ignores unknown keys, anything for a
 // classified item, and [Waiting] for one that is registered or that [Build] has set aside for more than a question.
-func (p *Plan) Settle(outcomes []Outcome) error {
+func (p *Plan) Settle(outcomes []Outcome) error { return p.settleRows(outcomes, withKey) }
+
+// settleRows gives each outcome to the rows that a condition on its key selects.
+func (p *Plan) settleRows(outcomes []Outcome, condition string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := summary{proto.CloneOf(p.current().ImportStatus)}
 	err := write(p.db, func(w *writer) error {
 		for _, o := range outcomes {
-			found, err := items(w, withKey, o.Key[:])
-			if err == nil && len(found) > 0 {
-				err = w.settle(s, found[0], o)
+			found, err := items(w, condition, o.Key[:])
+			for i := 0; i < len(found) && err == nil; i++ {
+				err = w.settle(s, found[i], o)
 			}
 			if err != nil {
 				return err
