@@ -5,8 +5,8 @@ import "dengbei/registry/registrypb"
 // remainsSearchLevel is the level from which an owner registers its searches for what an order has destroyed.
 const remainsSearchLevel = 9
 
-// maxRemainsSearches bounds the searches of one order. Each after the first reports that some place has changed.
-const maxRemainsSearches = 1000
+// maxRemainsSearches bounds the searches of one order. A paper that stays open for years gets one for each change.
+const maxRemainsSearches = 1_000_000
 
 func (t *tx) putRemainsSearch(c *registrypb.RemainsSearch) Result {
 	if !validID(c.GetRepository()) || len(c.GetSealed()) == 0 || c.GetNumber() >= maxRemainsSearches {
