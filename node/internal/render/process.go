@@ -36,7 +36,7 @@ func startProcess(ctx context.Context, c Config, background bool) (*process, err
 	go func() {
 		defer close(p.exited)
 		defer workers.close()
-		p.exit, p.err = workerJob{MemoryBytes: c.MemoryBytes, Background: background}.run(running, workers)
+		p.exit, p.err = workerJob{MemoryBytes: c.MemoryBytes, Background: background}.run(running, workers, c.WorkDir)
 	}()
 
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)

@@ -49,6 +49,10 @@ type Config struct {
 	Tesseract   string        // the program; empty: scans have no text
 	LibreOffice string        // the program; empty: Office files are displayed as text
 	OCRWorkers  int           // calls of [Renderer.Recognise] that run at once; the default depends on processors and memory
+
+	// WorkDir has the files that a worker hands to LibreOffice, unless the render service runs it. It must be absolute and hold nothing else,
+	// because [New] deletes what a crash has left there. Default: the system's temporary folder, which nothing sweeps.
+	WorkDir string
 }
 
 // Renderer draws pages and extracts text. It is safe for concurrent use.
@@ -68,6 +72,9 @@ func New(c Config) *Renderer {
 	c.FontDir = cmp.Or(c.FontDir, "/usr/local/share/fonts")
 	if c.OCRWorkers == 0 {
 		c.OCRWorkers = defaultOCRWorkers(runtime.GOMAXPROCS(0), serverMemory(), c.MemoryBytes)
+	}
+	if c.WorkDir != "" {
+		_ = os.RemoveAll(c.WorkDir) // the search after a deletion tries again, and reports a failure
 	}
 
 	return &Renderer{

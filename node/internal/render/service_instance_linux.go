@@ -98,7 +98,7 @@ func (j job) run(ctx context.Context, std pipes) (done report, err error) {
 
 	switch {
 	case j.Worker != nil:
-		done.Exit, err = j.Worker.runHere(ctx, std, cacheVariable+"="+os.Getenv(cacheVariable))
+		done.Exit, err = j.Worker.runHere(ctx, std, os.TempDir(), cacheVariable+"="+os.Getenv(cacheVariable))
 	case j.Tool != nil:
 		done.Tool, err = j.Tool.runHere(ctx, std)
 	case j.Probe != nil:

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -19,21 +20,21 @@ type workerJob struct {
 }
 
 // run returns when the worker has ended. The end of ctx kills it.
-func (j workerJob) run(ctx context.Context, std pipes) (workerExit, error) {
+func (j workerJob) run(ctx context.Context, std pipes, workDir string) (workerExit, error) {
 	if !hasService() {
-		return j.runHere(ctx, std)
+		return j.runHere(ctx, std, cmp.Or(workDir, os.TempDir()))
 	}
 	done, err := delegate(ctx, job{Worker: &j}, std)
 	return done.Exit, err
 }
 
-func (j workerJob) runHere(ctx context.Context, std pipes, env ...string) (exit workerExit, _ error) {
+func (j workerJob) runHere(ctx context.Context, std pipes, workDir string, env ...string) (exit workerExit, _ error) {
 	self, err := executable()
 	if err != nil {
 		return exit, err
 	}
 	// The worker creates the directory only if it runs LibreOffice.
-	tempDir := filepath.Join(os.TempDir(), "dengbei-render-"+rand.Text())
+	tempDir := filepath.Join(workDir, "dengbei-render-"+rand.Text())
 	defer os.RemoveAll(tempDir)
 
 	var stderr prefixWriter

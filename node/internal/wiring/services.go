@@ -3,6 +3,7 @@ package wiring
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -113,7 +114,15 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 		c.Incidents.Raise(alarm.Healed, message.New("catalogue.item_index_rebuilt"), err)
 	}))
 	onClose(s.ItemIndex.Close)
-	s.Renderer = render.New(render.Config(c.Config.Viewer))
+	viewing, err := filepath.Abs(datadir.ViewerWork.Path(c.Config))
+	if err != nil {
+		return err
+	}
+	v := c.Config.Viewer
+	s.Renderer = render.New(render.Config{
+		Timeout: v.Timeout, MemoryBytes: v.MemoryBytes, CacheDir: v.CacheDir, FontDir: v.FontDir, Tesseract: v.Tesseract, LibreOffice: v.LibreOffice,
+		OCRWorkers: v.OCRWorkers, WorkDir: viewing,
+	})
 	onClose(s.Renderer.Close)
 	if s.Links != nil {
 		return nil
@@ -351,7 +360,11 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Remains = remains.New(remains.Config{
 		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Lists: s.Lists, Index: s.ItemIndex, ScanText: s.ScanText,
-		Quarantine: p.Quarantine, Leftovers: s.Leftovers,
+		Repositories: l.Repos, Quarantine: p.Quarantine, Leftovers: s.Leftovers,
+		ForgetInPlans: func(ctx context.Context) (bool, error) { return s.Imports.ForgetDeleted(ctx) },
+		AwaitsCopies: func(ctx context.Context, order *registrypb.Release) (bool, error) {
+			return s.Preservation.AwaitsCopies(ctx, order)
+		},
 	})
 	s.Preservation = preservation.New(preservation.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,

@@ -18,7 +18,7 @@ type Search struct {
 // Finding is what came of the search in one place.
 type Finding struct{ Name, Outcome string }
 
-// Searches are those of one order, oldest first. A later one has only what has changed.
+// Searches are those of one order, oldest first. A later one by the same server has only what has changed.
 type Searches []Search
 
 // HTML returns a table for each search.
@@ -27,7 +27,7 @@ func (all Searches) HTML(lang string) template.HTML {
 	var b strings.Builder
 	for i, s := range all {
 		heading := "search.first"
-		if i > 0 {
+		if i > 0 && s.Centre == all[i-1].Centre {
 			heading = "search.again"
 		}
 		b.WriteString(`<table class="search"><colgroup><col style="width: 12.5rem"><col></colgroup><thead><tr><th colspan="2">`)
@@ -42,10 +42,14 @@ func (all Searches) HTML(lang string) template.HTML {
 
 // writeRows writes a row for each outcome, the gravest first. Several stores have one name.
 func writeRows(b *strings.Builder, t *Catalogue, prefix string, findings []Finding, nameOf func(string) string) {
-	for _, outcome := range []string{"found", "unsearched", "registered", "freed", "clear", "erased", "stays"} {
+	for _, outcome := range []string{"former", "found", "unsearched", "registered", "freed", "clear", "erased", "stays"} {
 		var names []string
 		for _, f := range findings {
-			if name := nameOf(f.Name); f.Outcome == outcome && !slices.Contains(names, name) {
+			name := f.Name // the ID of a former server
+			if outcome != "former" {
+				name = nameOf(f.Name)
+			}
+			if f.Outcome == outcome && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry"
@@ -48,6 +49,15 @@ type content struct {
 	corrected map[digest.Digest]bool // the submissions that the records' own have corrected; true if they go whatever they have
 	purge     bool
 	unread    bool // something is missing from all this
+
+	traces *exclusion.Traces // of records that are gone; see [content.recognise]
+}
+
+// withoutNames returns the content as far as its files show it.
+func (c *content) withoutNames() *content {
+	files := *c
+	files.codes, files.paths = nil, nil
+	return &files
 }
 
 func codeKey(code string) importplan.Key {
@@ -62,18 +72,23 @@ func (s *Service) contentOf(ctx context.Context, losses ...Loss) *content {
 	}
 
 	for _, loss := range losses {
-		rec := loss.Record
-		c.purge, c.units[rec.GetRegistrant()], c.units[registry.CurrentUnit(rec)] = loss.Purge, true, true
-		if id, err := digest.FromBytes(digest.SHA256, rec.GetSubmission()); err == nil {
-			for _, earlier := range s.c.Quarantine.Corrected(id) {
-				c.corrected[earlier] = c.corrected[earlier] || loss.Purge || len(loss.Ordinals) == 0
-			}
-		}
+		s.addOrigin(c, loss)
 		if err := s.addRecord(ctx, c, loss); err != nil {
 			c.unread = true
 		}
 	}
 	return c
+}
+
+// addOrigin adds the units of a record, and the submissions that its own has corrected.
+func (s *Service) addOrigin(c *content, loss Loss) {
+	rec := loss.Record
+	c.purge, c.units[rec.GetRegistrant()], c.units[registry.CurrentUnit(rec)] = loss.Purge, true, true
+	if id, err := digest.FromBytes(digest.SHA256, rec.GetSubmission()); err == nil {
+		for _, earlier := range s.c.Quarantine.Corrected(id) {
+			c.corrected[earlier] = c.corrected[earlier] || loss.Purge || len(loss.Ordinals) == 0
+		}
+	}
 }
 
 func (s *Service) addRecord(ctx context.Context, c *content, loss Loss) error {
@@ -108,6 +123,9 @@ func (s *Service) addRecord(ctx context.Context, c *content, loss Loss) error {
 			outer := cmp.Or(f.Container, f.Path)
 			files[sum], files[byPath[outer]], c.paths[outer] = true, true, c.paths[outer] || goes
 			c.sizes[f.SizeBytes] = c.sizes[f.SizeBytes] || goes
+			if now.Destroyed() { // by the order, after which the bag lacks it
+				c.recordFiles[sum] = true
+			}
 		}
 		for _, code := range []string{now.Registered().Code, now.Item.Code} {
 			if key := codeKey(code); code != "" {

@@ -2,6 +2,7 @@ package leftover
 
 import (
 	"context"
+	"errors"
 	"io"
 	"io/fs"
 
@@ -64,6 +65,8 @@ func (s *Service) compare(ctx context.Context, c *content, summary *intake.Summa
 		}
 
 		for _, f := range sub.Records[n].Files {
+			err = errors.Join(err, c.recognise(f.Path, f.SHA256))
+
 			// Under the same path, a catalogue is an earlier version. An item's file is one only if the codes agree.
 			goes, isItem := c.paths[f.Path]
 			isVersion := c.recordPaths[f.Path] && (!isItem || sameCodes)
@@ -77,7 +80,7 @@ func (s *Service) compare(ctx context.Context, c *content, summary *intake.Summa
 					err = failed
 				}
 				for _, m := range members {
-					sums = append(sums, m.Sum)
+					sums, err = append(sums, m.Sum), errors.Join(err, c.recognise(m.Name, m.Sum))
 				}
 			}
 
@@ -117,7 +120,7 @@ func (s *Service) compareCodes(c *content, id digest.Digest, record int, like *l
 }
 
 // fateOfUnfinished is [Service.fateOf] for a delivery that broke off. It has no description yet, so its files are read.
-func (s *Service) fateOfUnfinished(ctx context.Context, c *content, u intake.Unfinished) (found fate, _ error) {
+func (s *Service) fateOfUnfinished(ctx context.Context, c *content, u *intake.Summary) (found fate, _ error) {
 	files, err := s.c.Quarantine.UnfinishedFiles(u.ID)
 	if err != nil {
 		return "", err
@@ -127,11 +130,14 @@ func (s *Service) fateOfUnfinished(ctx context.Context, c *content, u intake.Unf
 		if err != nil || e.IsDir() {
 			return err
 		}
-		if info, err := e.Info(); err != nil || !c.sizes[info.Size()] {
+		if info, err := e.Info(); err != nil || !c.mayHaveSize(info.Size()) {
 			return err
 		}
 
 		sum, err := sumOf(files, path)
+		if err == nil {
+			err = c.recognise(path, sum)
+		}
 		if err != nil || !c.files[sum] || s.c.Exclusions.IsCommon(ctx, sum, 0) {
 			return err
 		}

@@ -16,14 +16,6 @@ const (
 	Registered = "registered" // it is a record by now, and goes only by an order of its own
 )
 
-// IDs returns those of the listed submissions.
-func (l *List) IDs() (ids []digest.Digest) {
-	for _, e := range l.Entries {
-		ids = append(ids, e.ID)
-	}
-	return ids
-}
-
 // Settle deletes what a registered order takes of the submissions on its list, and returns the outcome for each. It may be repeated.
 // A submission that fails does not keep the others.
 func (s *Service) Settle(list *List, purge bool) (outcomes map[digest.Digest]string, failed error) {

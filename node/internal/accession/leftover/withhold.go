@@ -34,7 +34,7 @@ func (h *Hold) Why() *message.Message { return message.New("submission.withheld"
 type block struct {
 	hold Hold
 
-	listed *List // after the purge
+	listed Lists // after the purge
 
 	content  *content // before it
 	readAt   time.Time
@@ -84,9 +84,8 @@ func (s *Service) HoldOn(id digest.Digest) (*Hold, error) {
 
 	for _, p := range purges {
 		b := s.blocks[blockKey(p)]
-		listed := b.listed != nil && slices.ContainsFunc(b.listed.Entries, func(e entry) bool { return e.ID == id })
 		compared := here && p.GetPurgedAtMillis() == 0
-		if listed || compared && s.covers(ctx, b, p, &sub) {
+		if b.listed.withholds(id) || compared && s.covers(ctx, b, p, &sub) {
 			return &b.hold, nil
 		}
 	}
@@ -112,7 +111,9 @@ func (s *Service) follow(purges []*registrypb.Purge) error {
 			if err != nil {
 				return err
 			}
-			b.listed = s.ListOf(orders[len(orders)-1])
+			if b.listed, err = s.ListsOf(orders[len(orders)-1]); err != nil {
+				return err
+			}
 		}
 		blocks[key] = b
 	}

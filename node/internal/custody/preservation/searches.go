@@ -30,7 +30,7 @@ func (d *Destruction) losses() (all []leftover.Loss) {
 // searchRemains searches the data directory right after the orders of a disposal, so that its first certificate has the result.
 func (s *Service) searchRemains(ctx context.Context, d *registrypb.Disposal) {
 	for _, order := range d.GetReleases() {
-		if _, err := s.remains.Search(ctx, order); err != nil {
+		if err := s.remains.Search(ctx, order); err != nil {
 			s.log.Warn("the data directory is searched for destroyed content later", "repository", order.GetRepository(), "err", err)
 		}
 	}

@@ -210,7 +210,7 @@ func (e *eraser) search(ctx context.Context, p *registrypb.Purge) error {
 	if err != nil {
 		return err
 	}
-	if _, err := e.c.Remains.Search(ctx, orders[len(orders)-1]); !ledger.Waits(err) {
+	if err := e.c.Remains.Search(ctx, orders[len(orders)-1]); !ledger.Waits(err) {
 		return err
 	}
 	return nil

@@ -57,6 +57,7 @@ func (e *eraser) eraseSteps() map[datadir.Store]eraseStep {
 		datadir.OldCatalogues:  eachOwn(func(rec ownRecord) error { return e.c.Lists.Erase(rec.Record) }),
 		datadir.Quarantine:     eachOwn(e.eraseSubmission),
 		datadir.Summaries:      withAnother, // the quarantine
+		datadir.ImportPlans:    withAnother, // the owner's search
 		datadir.Reviews:        eachOwn(e.eraseReviews),
 		datadir.Alarms:         eachOwn(e.eraseAlarms),
 		datadir.Lost:           eachOwn(e.eraseLostMark),

@@ -29,7 +29,14 @@ const (
 	found      = leftover.Found
 	erased     = leftover.Erased // a step has taken the record out, and nothing has searched afterwards
 	unsearched = "unsearched"
-	stays      = "stays" // as it is declared
+	stays      = "stays"  // as it is declared
+	former     = "former" // of a server that has left before its search was finished
+)
+
+// Parts of stores that a disposal leaves. Their names are public too.
+const (
+	descriptions = "descriptions" // of submissions without files
+	entries      = "entries"      // of the items that are destroyed without their record
 )
 
 // patience is how long a first search gives the index and running work to follow an order, before it registers that they have something.
@@ -65,7 +72,9 @@ func (s *Service) searcherOf(d datadir.Declaration, purge bool) (searcher, error
 		return s.searchText, nil
 	case d.Store == datadir.ItemIndex:
 		return s.searchIndex, nil
-	case how == datadir.Temporary, how == datadir.Unsearched:
+	case d.Store == datadir.ImportPlans:
+		return s.searchPlans, nil
+	case how == datadir.Temporary:
 		return func(_ context.Context, x *deletion) (string, error) { return s.searchFiles(d, x) }, nil
 	case how == datadir.Stays:
 		return always(stays), nil
@@ -75,8 +84,9 @@ func (s *Service) searcherOf(d datadir.Declaration, purge bool) (searcher, error
 	return nil, fmt.Errorf("nothing searches %s after a deletion", d.Store)
 }
 
-// search returns what differs from the known outcomes, and whether nothing is found any more.
-func (s *Service) search(ctx context.Context, order *registrypb.Release, list *leftover.List, known map[string]string) (
+// searchStores returns what differs from the known outcomes, and whether nothing is found any more. A submission that is gone may come again
+// while the paper is open.
+func (s *Service) searchStores(ctx context.Context, order *registrypb.Release, list *leftover.List, known map[string]string, paperOpen bool) (
 	changes *nodepb.PlaceSearch, done bool, _ error) {
 	x, err := s.begin(order, list)
 	if err != nil {
@@ -90,7 +100,7 @@ func (s *Service) search(ctx context.Context, order *registrypb.Release, list *l
 		}
 	}
 	for _, id := range list.IDs() {
-		if number := intake.ReceiptNumber(id.Hex()); isOpen(known, number) {
+		if number := intake.ReceiptNumber(id.Hex()); paperOpen || isOpen(known, number) {
 			note(&changes.Submissions, number, x.submissions[id])
 		}
 	}
@@ -116,19 +126,24 @@ func (s *Service) search(ctx context.Context, order *registrypb.Release, list *l
 		}
 		note(&changes.Places, string(d.Store), outcome)
 	}
-	return changes, done, ctx.Err()
+
+	if !isPurge(order) {
+		note(&changes.Places, descriptions, stays)
+	}
+	if len(x.cut) > 0 {
+		note(&changes.Places, entries, stays)
+	}
+	if !isOpen(known, string(datadir.ImportPlans)) { // the data directory may have been put back
+		_, err = s.searchPlans(ctx, x)
+	}
+	return changes, done, errors.Join(err, ctx.Err())
 }
 
 // begin settles the submissions on an order's list, and looks up its records.
 func (s *Service) begin(order *registrypb.Release, list *leftover.List) (x *deletion, err error) {
-	x = &deletion{order: order, list: list, submissions: map[digest.Digest]string{}}
-	for _, id := range list.IDs() { // as they stay on a machine that was lost
-		x.submissions[id] = found
-	}
-	if list.Server == s.c.ServerID {
-		if x.submissions, err = s.c.Leftovers.Settle(list, isPurge(order)); err != nil {
-			return nil, err
-		}
+	x = &deletion{order: order, list: list}
+	if x.submissions, err = s.c.Leftovers.Settle(list, isPurge(order)); err != nil {
+		return nil, err
 	}
 
 	for _, seq := range slices.Concat(order.GetRecords(), order.GetItemRecords()) {
@@ -159,9 +174,9 @@ func (s *Service) searchQuarantine(_ context.Context, x *deletion) (string, erro
 	}
 
 	switch {
-	case x.list.Overflows, slices.Contains(slices.Collect(maps.Values(x.submissions)), found):
+	case slices.Contains(slices.Collect(maps.Values(x.submissions)), found):
 		return found, nil
-	case x.list.Unsearched, x.list.Server != s.c.ServerID:
+	case x.list.Unsearched:
 		return unsearched, nil
 	}
 	return isClear, nil
@@ -200,11 +215,32 @@ func (s *Service) searchIndex(ctx context.Context, x *deletion) (string, error) 
 			return "", err
 		}
 	}
+	if more, err := s.c.Index.RenewKeys(ctx); more || err != nil { // the index's own job goes on with it
+		return found, err
+	}
 	for _, rec := range x.whole {
 		if holds, err := s.c.Index.Holds(ctx, rec.GetSeq()); holds || err != nil {
 			return found, err
 		}
 	}
+
+	if s.c.Index.MayKeepCopies() {
+		return unsearched, nil
+	}
+	return isClear, nil
+}
+
+// searchPlans reads all plans, which serves every order up to now.
+func (s *Service) searchPlans(ctx context.Context, x *deletion) (string, error) {
+	if x.order.GetReleasedAtMillis() < s.plansSearchedAtMillis {
+		return isClear, nil
+	}
+
+	now := s.c.Ledger.State().NowMillis()
+	if done, err := s.c.ForgetInPlans(ctx); !done || err != nil {
+		return found, err
+	}
+	s.plansSearchedAtMillis = now
 	return isClear, nil
 }
 
@@ -214,8 +250,6 @@ func (s *Service) searchFiles(d datadir.Declaration, x *deletion) (string, error
 	outcome, ordered := isClear, time.UnixMilli(x.order.GetReleasedAtMillis())
 	err := s.eachFile(d, func(path string, modified time.Time) error {
 		switch {
-		case d.Purge == datadir.Unsearched:
-			outcome = unsearched
 		case modified.Before(s.started) && time.Since(modified) > time.Minute: // the clock may have been set back since the start
 			return os.RemoveAll(path)
 		case modified.Before(ordered):

@@ -104,7 +104,7 @@ type unfinished struct {
 }
 
 func (s *Service) unfinished() durable.JSONFile[unfinished] {
-	return durable.JSONFile[unfinished]{Path: s.scratch("unfinished.json"), MakeDir: true}
+	return durable.JSONFile[unfinished]{Path: datadir.OfflineMedium.Path(s.c.Node), MakeDir: true}
 }
 
 // cleanUp gives a medium that was registered its name, and removes whatever else a run has left: no deletion order would reach it.

@@ -259,7 +259,8 @@ func decisionStores() []Declaration {
 	}, {
 		Store: ImportStates, Name: "[imports](../design/import.md) and their approvals", Kind: Decision,
 		Damage:   Damage{Effect: "the import ends, with an alarm", Unreported: Deletion},
-		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+		Recovery: FromProfile, Merger: Ends, Purge: Stays,
+		Holds: Remarks, Disposal: Stays,
 	}, {
 		Store: ConversionRun, Name: "last conversion run", Kind: Decision,
 		Damage:   Damage{Effect: "the run ends, with an alarm", Unreported: Deletion},
@@ -291,8 +292,8 @@ func progressStores() []Declaration {
 	return []Declaration{{
 		Store: ImportPlans, Name: "plans of imports, which forget an item when it is registered", Kind: Progress,
 		Damage:   Damage{Effect: "the import is planned again from its source", InPlace: true, Unreported: AnyDamage},
-		Recovery: MadeAgain, Merger: Ends, Purge: Unsearched,
-		Holds: Titles, Disposal: Unsearched,
+		Recovery: MadeAgain, Merger: Ends, Purge: Erased,
+		Holds: Titles, Disposal: Erased,
 	}, {
 		Store: Listed, Name: "listing of items", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
@@ -320,7 +321,8 @@ func progressStores() []Declaration {
 	}, {
 		Store: RemovalPlans, Name: "plans of deletions", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
-		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: Stays,
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: Purged, Name: "erasure of purged records", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
@@ -344,6 +346,11 @@ func progressStores() []Declaration {
 	}, {
 		Store: ConversionWork, Name: "files being converted", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+		Holds: Files, Disposal: Temporary,
+	}, {
+		Store: ViewerWork, Name: "Office files being converted for the viewer, without the render service", Kind: Progress,
+		Damage:   Damage{Effect: "the file is converted again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
 		Holds: Files, Disposal: Temporary,
 	}, {
@@ -435,7 +442,8 @@ func localStores() []Declaration {
 	}, {
 		Store: Drilled, Name: "results of drills", Kind: Local,
 		Damage:   Damage{Effect: "a warning in the log; the check starts again", Unreported: Deletion},
-		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+		Recovery: Gone, Merger: Ends, Purge: Stays, Gone: "checks",
+		Holds: Titles, Disposal: Stays,
 	}, {
 		Store: DrillRound, Name: "drill of this round", Kind: Local,
 		Damage:   Damage{Effect: "a warning in the log; the check starts again", Unreported: Deletion},
@@ -501,10 +509,14 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the node names the file and the remedy"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
-		Store: OfflineWork, Name: "unfinished offline set", Kind: Local,
+		Store: OfflineMedium, Name: "mark of an unfinished offline medium", Kind: Local,
 		Damage:   Damage{Effect: "the medium is written again", Unreported: AnyDamage},
-		Recovery: Gone, Merger: Ends, Purge: Unsearched, Gone: "server",
-		Holds: Titles, Disposal: Unsearched,
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: OfflineWork, Name: "registry export for an unfinished offline set", Kind: Local,
+		Damage:   Damage{Effect: "the medium is written again", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: Temporary, Gone: "server",
+		Holds: Titles, Disposal: Temporary,
 	}, {
 		Store: Move, Name: "mark of a [move to another machine](../handbook/en/move.md)", Kind: Local,
 		Damage:   Damage{Effect: "the node still does not start, and the move can only be cancelled"},

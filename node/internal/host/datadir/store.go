@@ -88,15 +88,14 @@ type Erasure string
 
 // What a purge or a disposal does. The values are the words of the manual.
 const (
-	NoContent  Erasure = "no content" // the store has no title, file name or content of a record
-	ByOrder    Erasure = "deletion order"
-	Erased     Erasure = "erased"     // the deletion takes the record out, and needs a step for that
-	Removed    Erasure = "removed"    // the purge deletes the whole store
-	Awaited    Erasure = "awaited"    // the store's own job takes the record out, and the deletion needs a check for that
-	Followed   Erasure = "followed"   // the store's own job takes the record out, and the deletion does not wait
-	Temporary  Erasure = "temporary"  // the store goes when its work ends; the deletion removes what a crash has left
-	Unsearched Erasure = "unsearched" // nothing can find an item in it, and the papers say so while it has files
-	Stays      Erasure = "stays"
+	NoContent Erasure = "no content" // the store has no title, file name or content of a record
+	ByOrder   Erasure = "deletion order"
+	Erased    Erasure = "erased"    // the deletion takes the record out, and needs a step for that
+	Removed   Erasure = "removed"   // the purge deletes the whole store
+	Awaited   Erasure = "awaited"   // the store's own job takes the record out, and the deletion needs a check for that
+	Followed  Erasure = "followed"  // the store's own job takes the record out, and the deletion does not wait
+	Temporary Erasure = "temporary" // the store goes when its work ends; the deletion removes what a crash has left
+	Stays     Erasure = "stays"
 )
 
 // Unreported says which damage to a store may go unreported, provided that every answer stays right.

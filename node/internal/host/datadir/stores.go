@@ -70,6 +70,7 @@ const (
 	GuardProgress  Store = "orders/guard.json"
 	Syslog         Store = "syslog.json"
 	ConversionWork Store = "conversion/work/"
+	ViewerWork     Store = "viewing/"
 	DrillWork      Store = "drill/"
 	Spool          Store = "spool/"
 
@@ -106,6 +107,7 @@ const (
 	DeclaredLost        Store = "declared-lost"
 	PeerAddresses       Store = "peer-addresses.json"
 	Setup               Store = "setup.json"
+	OfflineMedium       Store = "offline-scratch/unfinished.json"
 	OfflineWork         Store = "offline-scratch/"
 	Move                Store = "move.json"
 	Running             Store = "running"

@@ -91,7 +91,7 @@ func (e *Engine) faithfulPDF(file office.File) ([]byte, error) {
 
 func (e *Engine) runLibreOffice(content []byte) ([]byte, error) {
 	dir := e.cfg.TempDir
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(dir), 0o700), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
