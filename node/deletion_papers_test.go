@@ -73,6 +73,13 @@ func newDeletionPaper(places []*nodepb.OtherCopy, page string) deletionPaper {
 	return p
 }
 
+// discover registers what has become known of the machines and media of all orders.
+func (w *orderNetwork) discover(t *testing.T) {
+	t.Helper()
+	_, err := w.services.Whereabouts.Job().Run(t.Context())
+	fixture.Must(t, err)
+}
+
 func byPurge(t *testing.T, w *orderNetwork, rec *registrypb.Record) func() deletionPaper {
 	server, deputy := purge.Server{Service: w.Purge}, w.Caller(t, "deputy", identity.Registrar)
 	_, err := server.Approve(deputy, &nodepb.ApprovePurgeRequest{Number: rec.GetNumber(), Id: w.Block(t, rec.GetNumber()).GetId()})
@@ -84,6 +91,7 @@ func byPurge(t *testing.T, w *orderNetwork, rec *registrypb.Record) func() delet
 	}
 
 	return func() deletionPaper {
+		w.discover(t)
 		report, err := server.Report(deputy, &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
 		if err != nil || report.GetPurge().GetPurgedAtMillis() == 0 {
 			t.Fatalf("the purge is %v, %v; want it ordered", report.GetPurge(), err)
@@ -107,6 +115,7 @@ func byDisposal(t *testing.T, w *orderNetwork, rec *registrypb.Record) func() de
 	}
 
 	return func() deletionPaper {
+		w.discover(t)
 		d, err := server.Show(deputy, &nodepb.ShowDisposalRequest{Id: id})
 		if err != nil || len(d.GetReleases()) == 0 {
 			t.Fatalf("the disposal is %v, %v; want an order", d, err)

@@ -130,6 +130,7 @@ type DueRecordsReply struct {
 	Items         []*DueRecordItem       `protobuf:"bytes,75,rep,name=items,proto3" json:"items,omitempty"`                                        // at most five times the limit
 	Containers    []*KeptContainer       `protobuf:"bytes,76,rep,name=containers,proto3" json:"containers,omitempty"`
 	NextAfterItem uint32                 `protobuf:"varint,77,opt,name=next_after_item,json=nextAfterItem,proto3" json:"next_after_item,omitempty"`
+	Unread        uint32                 `protobuf:"varint,371,opt,name=unread,proto3" json:"unread,omitempty"` // records of this page whose terms cannot be read here, as without their key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -195,6 +196,13 @@ func (x *DueRecordsReply) GetContainers() []*KeptContainer {
 func (x *DueRecordsReply) GetNextAfterItem() uint32 {
 	if x != nil {
 		return x.NextAfterItem
+	}
+	return 0
+}
+
+func (x *DueRecordsReply) GetUnread() uint32 {
+	if x != nil {
+		return x.Unread
 	}
 	return 0
 }
@@ -1938,7 +1946,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"with_items\x18K \x01(\bR\twithItems\x12\x1d\n" +
 	"\n" +
 	"after_item\x18L \x01(\rR\tafterItem\x12$\n" +
-	"\x0eeach_item_once\x18M \x01(\bR\feachItemOnce\"\x8d\x02\n" +
+	"\x0eeach_item_once\x18M \x01(\bR\feachItemOnce\"\xa6\x02\n" +
 	"\x0fDueRecordsReply\x124\n" +
 	"\arecords\x18\x01 \x03(\v2\x1a.dengbei.node.v1.DueRecordR\arecords\x12&\n" +
 	"\x0fnext_before_seq\x18\x02 \x01(\x04R\rnextBeforeSeq\x124\n" +
@@ -1946,7 +1954,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"containers\x18L \x03(\v2\x1e.dengbei.node.v1.KeptContainerR\n" +
 	"containers\x12&\n" +
-	"\x0fnext_after_item\x18M \x01(\rR\rnextAfterItem\"\xaf\x02\n" +
+	"\x0fnext_after_item\x18M \x01(\rR\rnextAfterItem\x12\x17\n" +
+	"\x06unread\x18\xf3\x02 \x01(\rR\x06unread\"\xaf\x02\n" +
 	"\tDueRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1e\n" +
 	"\n" +

@@ -1,11 +1,14 @@
 package handover
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/papers/page"
@@ -33,27 +36,41 @@ func DisposalPapers(divisions *registry.DivisionTable, d *nodepb.Disposal) (*app
 	}
 	for _, r := range d.GetReleases() {
 		x := appraisal.Release{Repository: r.GetRepository(), Order: r.GetOrder(), At: at(r.GetReleasedAtMillis()), By: r.GetReleasedBy(),
-			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers(), Compared: r.GetCompared(), Sharing: r.GetSharing(), Unsearched: r.GetUnsearchedRepositories()}
-		for _, c := range r.GetCopies() {
-			x.Copies = append(x.Copies, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), Files: c.GetFiles(),
-				Bytes: c.GetSizeBytes(), Away: c.GetAway(), Locked: c.GetLocked(), LockedUntil: at(c.GetLockedUntilMillis()), Incomplete: c.GetIncomplete()})
-		}
-		x.CarrierPlaces, x.Searches = r.GetCarrierPlaces(), Searches(r.GetSearches())
+			Witnesses: r.GetWitnesses(), Compared: r.GetCompared(), Sharing: r.GetSharing(), Unsearched: r.GetUnsearchedRepositories()}
+		x.Copies, x.Searches = copiesOf(r), Searches(r.GetSearches())
+		x.Media = Media(r.GetCarriers(), r.GetCarrierPlaces(), r.GetDestroyedCarriers(), r.GetCarrierNotes())
+		p.Later = append(p.Later, x.Media.Later()...)
 		for _, c := range r.GetOtherCopies() {
 			x.Others = append(x.Others,
 				appraisal.OtherCopy{Kind: c.GetKind(), Subject: c.GetSubject(), Times: c.GetTimes(), LastAt: at(c.GetLastAtMillis())})
 		}
-		for _, c := range r.GetDestroyedCarriers() {
-			x.DestroyedCarriers = append(x.DestroyedCarriers, appraisal.DestroyedCarrier{Number: c.GetNumber(), Method: c.GetMethod(), By: c.GetBy(),
-				Witnesses: c.GetWitnesses(), At: at(c.GetAtMillis()), Lost: c.GetLost()})
-		}
 		p.Releases = append(p.Releases, x)
+	}
+	if slices.ContainsFunc(d.GetReleases(), (*nodepb.DisposalRelease).GetProvisional) {
+		p.Later = append(p.Later, page.Event{Kind: "provisional"})
 	}
 	return p, nil
 }
 
+// copiesOf returns a row for each machine of an order. Its place does not depend on whether the machine has answered.
+func copiesOf(r *nodepb.DisposalRelease) (all []appraisal.Copy) {
+	for _, c := range r.GetCopies() {
+		all = append(all, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), Files: c.GetFiles(),
+			Bytes: c.GetSizeBytes(), Away: c.GetAway(), Locked: c.GetLocked(), LockedUntil: at(c.GetLockedUntilMillis()), Incomplete: c.GetIncomplete()})
+	}
+	for _, c := range r.GetWithoutFiles() {
+		all = append(all, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), HadNone: true})
+	}
+
+	slices.SortFunc(all, func(a, b appraisal.Copy) int { return cmp.Compare(a.Centre, b.Centre) })
+	return all
+}
+
 // reportOf returns the report of an appraisal; after a purge has removed it, its group and the registered verdicts.
 func reportOf(d *nodepb.Disposal) (*appraisal.Report, error) {
+	if d.GetReport()+d.GetGroup() == "" {
+		return nil, message.New("deletion.no_key").Wrap(rpc.ErrState)
+	}
 	if d.GetGroup() == "" {
 		return appraisal.Parse([]byte(d.GetReport()))
 	}

@@ -27,7 +27,7 @@ func nodeGroups() []group {
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
 		{"accession", []string{"pagecount", "importfolder", "importplan", "importreport", "exclusion", "leftover", "continuity", "amendment", "series", "ingest", "conversion", "rescan", "remainder", "importer"}},
 		{"access", []string{"dispatch", "verification", "papercheck", "retrieval", "viewer"}},
-		{"custody", []string{"remains", "preservation", "transfer", "opening", "correction", "purge"}},
+		{"custody", []string{"remains", "whereabouts", "preservation", "transfer", "opening", "correction", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
 		{"admin", []string{"metrics", "setup", "centres", "dossier", "move", "migration"}},
 		{"wiring", []string{"base", "."}},

@@ -32,13 +32,13 @@ func whoHasACopy() question {
 			"registry/loss.go":         "a rule under Apply",
 			"registry/surplus_copy.go": "a rule under Apply",
 
-			"node/internal/custody/preservation/release_view.go": "who may have files",
-			"node/internal/store/loss/holders.go":                "who may have files",
-			"node/internal/store/orderhandoff/document.go":       "what has this centre signed",
-			"node/internal/store/storage/holdings.go":            "what has this centre signed, and whom can it copy from",
-			"node/internal/store/storage/borrowing.go":           "what has the caller signed",
-			"node/internal/network/offsite/seeding_holder.go":    "has a drive arrived",
-			"node/internal/disaster/recovery/drill_report.go":    "when was a backup first copied",
+			"node/internal/custody/whereabouts/centres.go":    "who may have files",
+			"node/internal/store/loss/holders.go":             "who may have files",
+			"node/internal/store/orderhandoff/document.go":    "what has this centre signed",
+			"node/internal/store/storage/holdings.go":         "what has this centre signed, and whom can it copy from",
+			"node/internal/store/storage/borrowing.go":        "what has the caller signed",
+			"node/internal/network/offsite/seeding_holder.go": "has a drive arrived",
+			"node/internal/disaster/recovery/drill_report.go": "when was a backup first copied",
 		},
 	}
 }

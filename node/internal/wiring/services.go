@@ -31,6 +31,7 @@ import (
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/readiness"
@@ -366,10 +367,12 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 			return s.Preservation.AwaitsCopies(ctx, order)
 		},
 	})
+	s.Whereabouts = whereabouts.New(whereabouts.Config{Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Repositories: l.Repos, Offsite: s.Offsite})
 	s.Preservation = preservation.New(preservation.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
 		Files: s.FileLists, Units: s.Units, Lists: s.Lists, Quarantine: p.Quarantine, Leftovers: s.Leftovers, Remains: s.Remains,
+		Whereabouts:      s.Whereabouts,
 		UnverifiedImport: func(ctx context.Context, rec *registrypb.Record) bool { return s.Imports.IsUnverified(ctx, rec) },
 	})
 	s.Corrections = correction.New(correction.Config{

@@ -28,6 +28,7 @@ import (
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/readiness"
@@ -182,6 +183,7 @@ type Services struct {
 	Imports        *importer.Service
 	Rollbacks      *rollback.Service
 	Remains        *remains.Service
+	Whereabouts    *whereabouts.Service
 	Preservation   *preservation.Service
 	Guard          *guard.Service
 	Purge          *purge.Service

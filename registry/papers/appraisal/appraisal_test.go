@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	paper "dengbei/registry/papers/page"
 )
 
 func group() []Member {
@@ -114,7 +116,7 @@ func TestCertificateSaysWhatIsLeft(t *testing.T) {
 			}
 		}
 		p = papers(t)
-		p.Releases[0].Carriers = []string{"K-2026-001"}
+		p.Releases[0].Media = paper.Media{{Number: "K-2026-001"}}
 		if page := render(p); !strings.Contains(page, texts["certificate_open"]) || !strings.Contains(page, "K-2026-001") {
 			t.Errorf("%s: the certificate hides a carrier", lang)
 		}
@@ -160,7 +162,7 @@ func TestTextsAreComplete(t *testing.T) {
 		"scope_count": true, "scope_size": true, "not_deleted": true, "away": true, "locked": true, "locked_until": true,
 		"other.former_holder": true, "other.given_up_carrier": true, "other.given_out": true, "other.conversion": true, "other.version": true,
 		"incomplete": true, "other.untraced": true, "other.unlisted_packs": true, "other.volume": true, "other.unknown_media": true,
-		"other.submission": true, "other.store": true}
+		"other.submission": true, "other.store": true, "had_none": true}
 	for _, m := range regexp.MustCompile(`\.T "([a-z_.]+)"`).FindAllStringSubmatch(pageHTML, -1) {
 		used[m[1]] = true
 	}

@@ -59,6 +59,14 @@ type Papers struct {
 	Later      paper.Later
 }
 
+// Kinds returns the papers that the appraisal has. One that only gives terms has nothing but its report.
+func (p *Papers) Kinds() []Kind {
+	if len(page{P: p}.Doomed()) == 0 {
+		return []Kind{PaperReport}
+	}
+	return Kinds()
+}
+
 // Record is what is known of a record, or of an item, beside the verdict.
 type Record struct {
 	Number      string
@@ -75,21 +83,19 @@ type Record struct {
 
 // Release is one registered order (销毁令).
 type Release struct {
-	Repository        string
-	Order             uint64
-	At                time.Time
-	By                string
-	Witnesses         []string
-	Copies            []Copy
-	Carriers          []string // that people have to destroy
-	DestroyedCarriers []DestroyedCarrier
-	Compared          bool     // other records were searched for the destroyed files
-	Sharing           []string // numbers of those that kept one
-	Unsearched        []string // repositories that could not be searched in full
+	Repository string
+	Order      uint64
+	At         time.Time
+	By         string
+	Witnesses  []string
+	Copies     []Copy
+	Media      paper.Media
+	Compared   bool     // other records were searched for the destroyed files
+	Sharing    []string // numbers of those that kept one
+	Unsearched []string // repositories that could not be searched in full
 
-	CarrierPlaces map[string]string // of Carriers, by number
-	Others        []OtherCopy
-	Searches      paper.Searches // of the owner's data directory
+	Others   []OtherCopy
+	Searches paper.Searches // of the owner's data directory
 }
 
 // OtherCopy may have destroyed content, and is beyond the reach of the order. It keeps a certificate open through an incomplete [Copy],
@@ -102,14 +108,6 @@ type OtherCopy struct {
 
 func openKinds() []string { return []string{"unknown_media", "submission", "store"} }
 
-// DestroyedCarrier is what two witnesses have stated about a carrier.
-type DestroyedCarrier struct {
-	Number, Method, By string
-	Witnesses          []string
-	At                 time.Time
-	Lost               bool // it could not be found
-}
-
 // Copy is a copy at a centre.
 type Copy struct {
 	Centre    string
@@ -121,6 +119,7 @@ type Copy struct {
 	Locked      bool      // object lock keeps it from deleting
 	LockedUntil time.Time // zero: no end is known
 	Incomplete  bool      // it has obeyed the order, and may still have the content; DeletedAt is zero
+	HadNone     bool      // it was allowed to fetch the content, and has signed at DeletedAt that it had not
 }
 
 // texts are those of one language, by key.
@@ -262,7 +261,7 @@ func (p page) Scope() string {
 // Left reports whether something is not proven to be gone: a copy at a centre, or one on a carrier.
 func (p page) Left() bool {
 	return slices.ContainsFunc(p.P.Releases, func(r Release) bool {
-		return len(r.Carriers) > 0 || slices.ContainsFunc(r.DestroyedCarriers, func(c DestroyedCarrier) bool { return c.Lost }) ||
+		return r.Media.Remain() ||
 			slices.ContainsFunc(r.Others, func(c OtherCopy) bool { return slices.Contains(openKinds(), c.Kind) }) ||
 			slices.ContainsFunc(r.Copies, func(c Copy) bool { return c.DeletedAt.IsZero() })
 	})
@@ -271,6 +270,8 @@ func (p page) Left() bool {
 // Deletion says when a copy was deleted, or why it may still be there.
 func (p page) Deletion(c Copy) string {
 	switch {
+	case c.HadNone:
+		return p.t["had_none"] + " · " + p.Time(c.DeletedAt)
 	case !c.DeletedAt.IsZero():
 		return p.Time(c.DeletedAt)
 	case c.Incomplete:

@@ -499,6 +499,9 @@ that is not confirmed to be gone, and the carriers that people have to destroy; 
 				if err != nil {
 					return err
 				}
+				if !cmd.Flags().Changed("which") {
+					papers = p.Kinds()
+				}
 				err = cli.WritePage(out, func(w io.Writer) error { return appraisal.Render(w, p, lang, papers...) })
 				switch {
 				case errors.Is(err, appraisal.ErrLanguage):

@@ -52,6 +52,7 @@ type dueListView struct {
 	Items      []dueRecordView     `json:"items,omitempty"` // with their IDs as numbers
 	Containers []keptContainerView `json:"containers,omitempty"`
 	File       string              `json:"file,omitempty"`
+	Unread     uint32              `json:"unread,omitempty"` // records whose terms cannot be read
 }
 
 type dueRecordView struct {
@@ -112,6 +113,7 @@ func listDue(ctx context.Context, c *rpc.Client, req *nodepb.DueRecordsRequest) 
 			v.Containers = append(v.Containers, keptContainerView{of.GetNumber(), of.GetRegistrant(), of.GetTitle(), x.GetPath(), x.GetItems(),
 				keptUntil(x.GetUntilMillis())})
 		}
+		v.Unread += r.GetUnread()
 		req.BeforeSeq, req.AfterItem = r.GetNextBeforeSeq(), r.GetNextAfterItem()
 	}
 	return v, nil
@@ -143,6 +145,10 @@ func (v dueListView) text(w io.Writer) {
 	for _, c := range v.Containers {
 		fmt.Fprintf(w, "%s has %d items that are due in %s, which cannot be cut and is kept until its last item is due: %s\n", c.Number, c.Items,
 			term.Safe(c.Path), cmp.Or(c.Until, "not known"))
+	}
+	if v.Unread > 0 {
+		fmt.Fprintf(w, "warning: the terms of %d records cannot be read, so they may be due too: a key or their files are missing. "+
+			"After a recovery, give the newest shares\n", v.Unread)
 	}
 }
 

@@ -7,11 +7,13 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"dengbei/node/client/handover"
 	"dengbei/node/console/internal/offered"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/papers/appraisal"
 )
 
@@ -64,6 +66,9 @@ func (r *Request) endingTerms() error {
 	due, err := r.Disposals.Due(r.Ctx, &nodepb.DueRecordsRequest{Days: days, BeforeSeq: before, Limit: recordsPerAppraisal, WithItems: true,
 		AfterItem: uint32(afterItem), EachItemOnce: true})
 	s := r.table("disposals.ending", "disposals.nothing_due", "column.title", "column.registrant", "disposals.last_day", "column.state")
+	if n := due.GetUnread(); n > 0 {
+		r.fact(s, "disposals.unread", r.Text("disposals.unread_records", strconv.Itoa(int(n))))
+	}
 	row := func(what Cell, of *nodepb.DueRecord, untilMillis int64) {
 		state := Cell{Text: r.Text("disposals.ends_soon"), Mood: look}
 		if untilMillis <= now().UnixMilli() {
@@ -299,7 +304,7 @@ func printDisposal(r *Request) error {
 	if err != nil {
 		return err
 	}
-	r.nameIn(papers)
+	r.nameIn(papers, d)
 	kinds := []appraisal.Kind{appraisal.PaperReport, appraisal.PaperList}
 	if d.GetDestroyed()+d.GetDestroyedItems() > 0 && len(d.GetReleases()) > 0 {
 		kinds = appraisal.Kinds()
@@ -352,9 +357,10 @@ func destroy(r *Request) error {
 	return r.done(err)
 }
 
-// nameIn puts names in the place of IDs: those that units had at the appraisal, and those that officers had when they acted.
-func (r *Request) nameIn(p *appraisal.Papers) {
-	p.PreparedBy, p.ApprovedBy = r.NameAt(p.PreparedBy, p.PreparedAt.UnixMilli()), r.NameAt(p.ApprovedBy, p.ApprovedAt.UnixMilli())
+// nameIn puts names in the place of IDs: those that units had at the appraisal, and those that were stored for officers and centres.
+func (r *Request) nameIn(p *appraisal.Papers, d *nodepb.Disposal) {
+	p.PreparedBy = r.officerAt(d.GetPreparedByName(), p.PreparedBy, p.PreparedAt)
+	p.ApprovedBy = r.officerAt(d.GetApprovedByName(), p.ApprovedBy, p.ApprovedAt)
 	units := map[string]string{}
 	for i, rec := range p.Records {
 		if units[rec.Unit] == "" {
@@ -365,12 +371,34 @@ func (r *Request) nameIn(p *appraisal.Papers) {
 		p.Records[i].Unit = units[rec.Unit]
 	}
 	for i, x := range p.Releases {
-		p.Releases[i].Repository, p.Releases[i].By = r.Name(x.Repository), r.NameAt(x.By, x.At.UnixMilli())
-		for j, c := range x.DestroyedCarriers {
-			x.DestroyedCarriers[j].By = r.NameAt(c.By, c.At.UnixMilli())
+		order := d.GetReleases()[i]
+		p.Releases[i].Repository = r.centreAt(order.GetCentreNames(), x.Repository)
+		p.Releases[i].By = r.officerAt(order.GetReleasedByName(), x.By, x.At)
+		for _, m := range x.Media {
+			if c := m.Destruction; c != nil {
+				c.By = r.officerAt(c.ByName, c.By, c.At)
+			}
 		}
 		for j, c := range x.Copies {
-			x.Copies[j].Centre = r.Name(c.Centre)
+			x.Copies[j].Centre = r.centreAt(order.GetCentreNames(), c.Centre)
 		}
 	}
+}
+
+// officerAt returns the name that was stored with a step. For one of release 0.6 it asks who had the account then.
+func (r *Request) officerAt(stored, account string, at time.Time) string {
+	if stored != "" {
+		return certificate.Printable(stored)
+	}
+	return r.NameAt(account, at.UnixMilli())
+}
+
+// centreAt names a machine or a repository by the name that was stored for its centre.
+func (r *Request) centreAt(stored map[string]string, id string) string {
+	code, _, _ := strings.Cut(id, "-")
+	name := r.Name(id)
+	if then, now := stored[code], r.KnownDivisions().Name(code); then != "" && now != "" {
+		return strings.Replace(name, now, certificate.Printable(then), 1)
+	}
+	return name
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/host/call"
@@ -116,7 +117,9 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 			reply.NextBeforeSeq = row.Seq
 			scanned++
 			x, err := s.dueRecord(ctx, row.Seq, horizon, req.GetWithoutTerm())
-			if err != nil {
+			if errors.Is(err, errTermUnread) {
+				reply.Unread++
+			} else if err != nil {
 				return nil, err
 			}
 			isOpen := x != nil && !listed[row.Seq]
@@ -143,6 +146,9 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 	return reply, nil
 }
 
+// errTermUnread says that a record may be due, but that its key or its files are missing.
+var errTermUnread = errors.New("the retention term cannot be read")
+
 // dueRecord returns a record whose term ends before the horizon, or with withoutTerm one that has no term; nil if it is none.
 func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, withoutTerm bool) (*nodepb.DueRecord, error) {
 	rec, err := s.ledger.State().RecordBySeq(seq)
@@ -157,7 +163,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 		if !storage.KnownAbsent(rec, err) {
 			s.log.Warn("nobody knows here when the retention term of a record ends", "number", rec.GetNumber(), "err", err)
 		}
-		return nil, nil
+		return nil, errTermUnread
 	}
 	if known == withoutTerm || known && (until.IsZero() || !until.Before(horizon)) {
 		return nil, nil
@@ -232,6 +238,7 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 	slices.SortFunc(a.Records, func(x, y *registrypb.Appraised) int { return cmp.Compare(x.GetSeq(), y.GetSeq()) })
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{hiddenReport: text, keyring.HiddenPreparedBy: by}}
+	hidden.Fields[keyring.HiddenOfficerName] = s.records.OfficerName(ctx)
 	rand.Read(hidden.Seed)
 	if a.Report, err = hidden.NoticeDigest(tlog.NoticeReason, text); err != nil {
 		return nil, err
@@ -385,6 +392,8 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden.Fields[keyring.HiddenDecidedBy] = by
+	hidden.Fields[hiddenPreparerName] = hidden.Fields[keyring.HiddenOfficerName]
+	hidden.Fields[keyring.HiddenOfficerName] = s.records.OfficerName(ctx)
 	if err := s.keepForPapers(ctx, a, hidden); err != nil {
 		return nil, err
 	}
@@ -513,6 +522,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 	if d, err = s.ledger.State().Disposal(s.cfg.Centre, x.ID); err != nil {
 		return nil, err
 	}
+	s.RegisterWhereabouts(ctx, d.GetReleases())
 	s.searchRemains(ctx, d)
 	v, err := s.view(ctx, d)
 	if err == nil {
@@ -528,7 +538,7 @@ func (s *Service) Witnessed(ctx context.Context, names []string) (*registrypb.Re
 		return nil, err
 	}
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: call.AccountOf(rpc.CallerOf(ctx).Subject),
-		hiddenWitnesses: strings.Join(clean, "\n")}}
+		hiddenWitnesses: strings.Join(clean, "\n"), keyring.HiddenOfficerName: s.records.OfficerName(ctx)}}
 	rand.Read(hidden.Seed)
 	c := &registrypb.ReleaseRecords{}
 	for _, w := range clean {
@@ -615,6 +625,7 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 	}
 	if hidden, err := s.opened(a); err == nil { // else they are not for this centre, or its key was lost
 		v.Report, v.PreparedBy = hidden.Fields[hiddenReport], hidden.Fields[keyring.HiddenPreparedBy]
+		v.PreparedByName = hidden.Fields[keyring.HiddenOfficerName]
 	}
 	if d.GetApproval() != nil {
 		v.State, v.ReleasableAtMillis = DisposalApproved, s.ledger.State().ReleasableBy(d, time.Now().UnixMilli())
@@ -627,7 +638,7 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 			v.State = DisposalDone
 		}
 		if hidden, err := s.keys.OpenHidden(d.GetApproval().GetSealed()); err == nil {
-			v.ApprovedBy = hidden.Fields[keyring.HiddenDecidedBy]
+			v.ApprovedBy, v.ApprovedByName = hidden.Fields[keyring.HiddenDecidedBy], hidden.Fields[keyring.HiddenOfficerName]
 		}
 	}
 	if d.GetStopped() != nil {
@@ -680,14 +691,9 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 		return nil, err
 	}
 	for _, x := range d.GetReleases() {
-		r, err := s.ShowRelease(ctx, x)
-		if err != nil {
+		if err := s.addRelease(ctx, v, x); err != nil {
 			return nil, err
 		}
-		if err := s.addOtherCopies(ctx, r, x); err != nil {
-			return nil, err
-		}
-		v.Releases = append(v.Releases, r)
 	}
 	return v, s.addForPapers(ctx, d, v)
 }
@@ -730,14 +736,14 @@ func (s *Service) DueDisposals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 				message.New("due.disposal")))
 		}
 		for _, x := range d.GetReleases() {
-			numbers, _, err := s.offsite.CarriersWith(context.Background(), carriers, x)
+			facts, err := s.whereabouts.Of(context.Background(), x)
 			if err != nil {
 				return nil, err
 			}
-			if len(numbers) > 0 {
-				items = append(items, call.Remind(&nodepb.DueItem{Kind: "disposal", Subject: x.GetRepository(), Count: uint32(len(numbers)),
+			if c := s.whereabouts.Carriers(facts, carriers); len(c.Left) > 0 {
+				items = append(items, call.Remind(&nodepb.DueItem{Kind: "disposal", Subject: x.GetRepository(), Count: uint32(len(c.Left)),
 					SinceMillis: x.GetReleasedAtMillis()},
-					message.New("due.carrier_disposal", "carriers", strings.Join(numbers, ", "))))
+					whereabouts.Reminder(c.Left, c.Notes)))
 			}
 		}
 	}

@@ -4,11 +4,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
-	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -237,30 +235,4 @@ func (s *Service) openPlaces(x *registrypb.Release, deletions []*registrypb.Dele
 		open.addRemains(d)
 	}
 	return open
-}
-
-// reportDelay is how long after an order a carrier with its content may be reported: writing one takes hours, and clocks differ.
-const reportDelay = 24 * time.Hour
-
-// noteUnknownMedia adds the days of the unreadable reports on carriers that may have the content of an order.
-func (s *Service) noteUnknownMedia(open *OpenPlaces, x *registrypb.Release) error {
-	unread, err := s.offsite.UnreadReports()
-	if err != nil || len(unread) == 0 {
-		return err
-	}
-	since, err := storage.StoredSince(s.ledger.State(), storage.OrderedRecords(x))
-	if err != nil {
-		return err
-	}
-
-	until := x.GetReleasedAtMillis() + reportDelay.Milliseconds()
-	unread = slices.DeleteFunc(unread, func(at int64) bool { return at < since || at > until })
-	if len(unread) == 0 {
-		return nil
-	}
-
-	day := func(millis int64) string { return time.UnixMilli(millis).In(beijing.Zone).Format(time.DateOnly) }
-	days := slices.Compact([]string{day(slices.Min(unread)), day(slices.Max(unread))})
-	open.Add(&nodepb.OtherCopy{Kind: openUnknown, Subject: strings.Join(days, " – ")})
-	return nil
 }

@@ -19,9 +19,10 @@ import (
 
 // An approval is sealed with what its papers could lose later: a purge may remove the report, and an item list goes with its record.
 const (
-	hiddenGroup  = "group"  // as JSON
-	hiddenRows   = "items:" // before a record's number
-	maxRowsBytes = 100 << 10
+	hiddenGroup        = "group"  // as JSON
+	hiddenRows         = "items:" // before a record's number
+	hiddenPreparerName = "preparer_name"
+	maxRowsBytes       = 100 << 10
 )
 
 // appraisedRecords returns the records that an appraisal names, or names items of.
@@ -108,6 +109,7 @@ func (s *Service) addForPapers(ctx context.Context, d *registrypb.Disposal, v *n
 	approval, _ := s.keys.OpenHidden(d.GetApproval().GetSealed()) // there may be none yet
 	if len(d.GetAppraisal().GetSealed()) == 0 {
 		v.Group, v.PreparedBy = cmp.Or(approval.Fields[hiddenGroup], "[]"), approval.Fields[keyring.HiddenPreparedBy]
+		v.PreparedByName = approval.Fields[hiddenPreparerName]
 		v.Later = append(v.Later, &nodepb.LaterEvent{Kind: "report_removed"})
 	}
 	all, err := s.appraisedRecords(d.GetAppraisal())

@@ -1,197 +1,170 @@
 package preservation
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
+	"dengbei/node/internal/custody/whereabouts"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
-// ShowRelease says which centres have deleted what an order of any reason has released, and which carriers still have it.
-func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*nodepb.DisposalRelease, error) {
-	state := s.ledger.State()
+// ShownRelease is an order with what is registered of its content.
+type ShownRelease struct {
+	*nodepb.DisposalRelease
+	Facts *whereabouts.Facts
+
+	givenUp []string // carriers
+}
+
+// ShowRelease puts the confirmations of centres and witnesses beside the machines and media that are registered for an order of any reason.
+func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (ShownRelease, error) {
 	r := &nodepb.DisposalRelease{Repository: x.GetRepository(), Order: x.GetManifestSequence(), ReleasedAtMillis: x.GetReleasedAtMillis(),
 		Records: uint32(len(x.GetRecords()))}
 	if hidden, err := s.keys.OpenHidden(x.GetSealed()); err == nil {
 		r.ReleasedBy, r.Witnesses = hidden.Fields[ledger.EventBy], strings.Split(hidden.Fields[hiddenWitnesses], "\n")
+		r.ReleasedByName = hidden.Fields[keyring.HiddenOfficerName]
 		_, r.Compared = hidden.Fields[hiddenSharing]
 		r.Sharing, r.UnsearchedRepositories = strings.Fields(hidden.Fields[hiddenSharing]), strings.Fields(hidden.Fields[hiddenUnsearched])
 	}
-	deletions, err := state.Deletions(x.GetRepository(), x.GetManifestSequence())
+
+	facts, err := s.whereabouts.Of(ctx, x)
 	if err != nil {
-		return nil, err
+		return ShownRelease{}, err
 	}
-	repository, err := state.Repository(x.GetRepository())
+	r.CentreNames, r.Provisional = facts.Names, facts.Provisional
+
+	deletions, err := s.ledger.State().Deletions(x.GetRepository(), x.GetManifestSequence())
 	if err != nil {
-		return nil, err
-	}
-	holders, err := s.holdersAt(repository, x, deletions)
-	if err != nil {
-		return nil, err
+		return ShownRelease{}, err
 	}
 	open := s.openPlaces(x, deletions)
-	if err := s.noteUnknownMedia(&open, x); err != nil {
-		return nil, err
+	if facts.UnknownMedia != "" {
+		open.Add(&nodepb.OtherCopy{Kind: openUnknown, Subject: facts.UnknownMedia})
 	}
 	r.OtherCopies = open
-	if r.Copies, err = s.deleted(holders, open); err != nil {
-		return nil, err
+	if err := s.addCopies(r, x, facts.Machines, deletions); err != nil {
+		return ShownRelease{}, err
 	}
 	if err := s.addSearches(r, x); err != nil {
-		return nil, err
+		return ShownRelease{}, err
 	}
-	silent, err := s.undeleted(repository, holders)
+
+	inventory, err := s.offsite.AllCarriers()
 	if err != nil {
-		return nil, err
+		return ShownRelease{}, err
 	}
-	for _, c := range silent {
-		code, _, _ := strings.Cut(c.GetCentre(), "-")
-		d, err := state.Deferral(x, code)
-		if err != nil {
-			return nil, err
-		}
-		if c.GetCentre() == code || c.GetCentre() == registry.ServerID(code, d.GetHolderSerial()) {
-			c.Locked, c.LockedUntilMillis = d.GetLocked(), d.GetLockedUntilMillis()
-		}
-	}
-	r.Copies = append(r.Copies, silent...)
-	carriers, err := s.offsite.AllCarriers()
-	if err != nil {
-		return nil, err
-	}
-	r.Carriers, r.DestroyedCarriers, err = s.offsite.CarriersWith(ctx, carriers, x)
-	return r, err
+	carriers := s.whereabouts.Carriers(facts, inventory)
+	r.Carriers, r.CarrierPlaces, r.DestroyedCarriers, r.CarrierNotes = carriers.Left, carriers.Places, carriers.Destroyed, carriers.Notes
+	return ShownRelease{DisposalRelease: r, Facts: facts, givenUp: carriers.GivenUp}, nil
 }
 
-// deleted lists the copies that had what an order released, or still may have its content, and whose centres have obeyed it.
-func (s *Service) deleted(holders orderHolders, open OpenPlaces) (out []*nodepb.DisposalCopy, _ error) {
-	state, x, deletions, fetchers := s.ledger.State(), holders.order, holders.deletions, holders.fetchers
+// addCopies gives each listed machine its answer. Every later holder, machine and owner answers an order too, and gets a row only if it
+// has remains, or answers for an owner that could not.
+func (s *Service) addCopies(r *nodepb.DisposalRelease, x *registrypb.Release, machines []whereabouts.Machine, deletions []*registrypb.Deletion) error {
+	open, answers := OpenPlaces(r.GetOtherCopies()), map[string]*registrypb.Deletion{}
 	for _, d := range deletions {
-		history, err := state.ReceiptHistory(x.GetRepository(), d.GetHolder())
-		if err != nil {
-			return nil, err
+		answers[registry.ServerID(d.GetHolder(), d.GetHolderSerial())] = d
+	}
+
+	roles := map[string]whereabouts.Role{}
+	for _, m := range machines {
+		roles[m.ID] = m.Role
+	}
+	for id := range answers {
+		if roles[id] == "" && open.areAt(id) {
+			roles[id] = whereabouts.Holder
 		}
-		id := registry.ServerID(d.GetHolder(), d.GetHolderSerial())
+	}
+	answering, err := s.answersForOwner(x, deletions)
+	if err != nil {
+		return err
+	}
+	roles[answering] = whereabouts.Owner
+
+	for id, role := range roles {
+		d := answers[id]
+		if d == nil {
+			c, err := s.unconfirmed(x, id)
+			if err != nil {
+				return err
+			}
+			r.Copies = append(r.Copies, c)
+			continue
+		}
+
 		c := &nodepb.DisposalCopy{Centre: id, Files: d.GetFiles(), SizeBytes: d.GetSizeBytes(), Incomplete: open.affect(id)}
 		if !c.GetIncomplete() {
 			c.DeletedAtMillis = d.GetDeletedAtMillis()
 		}
-
-		// A later holder, machine or owner answers every order too, and so does a centre that has fetched nothing.
-		owner := d.GetHolder() == x.GetAuthority() && len(history) == 0
-		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return registry.MemberID(m) == id })
-		held := confirms(d, x, lastToHold(holders.relevant(history), x))
-
-		// The line on an untraced repository covers its later holders. A row for each would change a signed paper.
-		if owner || held || fetcher && (d.GetFiles() > 0 || c.GetIncomplete()) || open.areAt(id) {
-			out = append(out, c)
+		if role == whereabouts.Allowed && d.GetFiles() == 0 && !c.GetIncomplete() {
+			r.WithoutFiles = append(r.WithoutFiles, c)
+		} else {
+			r.Copies = append(r.Copies, c)
 		}
 	}
-	return out, nil
+
+	byCentre := func(a, b *nodepb.DisposalCopy) int { return cmp.Compare(a.GetCentre(), b.GetCentre()) }
+	slices.SortFunc(r.Copies, byCentre)
+	slices.SortFunc(r.WithoutFiles, byCentre)
+	return nil
 }
 
-// lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
-func lastToHold(history []*registrypb.Receipt, x *registrypb.Release) (serial uint64) {
-	for _, h := range history {
-		if h.GetManifestSequence() < x.GetManifestSequence() {
-			serial = max(serial, h.GetHolderSerial())
+// answersForOwner returns the machine that has confirmed an order as the owner of its repository, or else the one that has to. It is a bare
+// code while that centre has no machine.
+func (s *Service) answersForOwner(x *registrypb.Release, deletions []*registrypb.Deletion) (string, error) {
+	state := s.ledger.State()
+	owner := state.CentreOf(x.GetAuthority())
+	for _, code := range []string{x.GetAuthority(), owner} {
+		if i := slices.IndexFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == code }); i >= 0 {
+			return registry.ServerID(code, deletions[i].GetHolderSerial()), nil
 		}
 	}
-	return serial
-}
 
-// confirms reports whether a deletion is by a machine that had the files, given [lastToHold] of its centre.
-func confirms(d *registrypb.Deletion, x *registrypb.Release, last uint64) bool {
-	return last != 0 && (d.GetHolderSerial() <= last || d.GetHolder() == x.GetAuthority())
-}
-
-// undeleted lists the copies that had what an order released, and whose centres have not signed that it is gone.
-func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out []*nodepb.DisposalCopy, err error) {
-	state, x, deletions, fetchers := s.ledger.State(), holders.order, holders.deletions, holders.fetchers
-	if !slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == r.GetOwner() }) {
-		out = append(out, &nodepb.DisposalCopy{Centre: r.GetOwner()})
+	m, err := state.Member(owner)
+	if errors.Is(err, registry.ErrNotFound) {
+		return owner, nil
 	}
-	receipts, err := state.Receipts(r.GetId())
+	return registry.MemberID(m), err
+}
+
+// unconfirmed says why a machine has not signed for an order, as far as that is registered.
+func (s *Service) unconfirmed(x *registrypb.Release, id string) (*nodepb.DisposalCopy, error) {
+	c := &nodepb.DisposalCopy{Centre: id}
+	code, _, isMachine := strings.Cut(id, "-")
+	if !isMachine {
+		return c, nil
+	}
+
+	m, err := s.ledger.State().MemberByServerID(id)
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range receipts {
-		history, err := state.ReceiptHistory(r.GetId(), c.GetHolder())
-		if err != nil {
-			return nil, err
-		}
-		serial := lastToHold(holders.relevant(history), x)
-		confirmed := func(d *registrypb.Deletion) bool { return d.GetHolder() == c.GetHolder() && confirms(d, x, serial) }
-		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
-			continue
-		}
-		id := registry.ServerID(c.GetHolder(), serial)
-		obeys, err := s.obeysOrders(id)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !obeys})
+	c.Away = !registry.Active(m) // no order reaches it, so people must destroy its copy
+
+	d, err := s.ledger.State().Deferral(x, code)
+	if d != nil && d.GetHolderSerial() == m.GetSerial() {
+		c.Locked, c.LockedUntilMillis = true, d.GetLockedUntilMillis()
 	}
-	for _, m := range fetchers {
-		id := registry.MemberID(m)
-		signed := func(d *registrypb.Deletion) bool {
-			return d.GetHolder() == m.GetCode() && d.GetHolderSerial() == m.GetSerial()
-		}
-		if slices.ContainsFunc(deletions, signed) || slices.ContainsFunc(out, func(c *nodepb.DisposalCopy) bool { return c.GetCentre() == id }) {
-			continue
-		}
-		obeys, err := s.obeysOrders(id)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !obeys})
-	}
-	former, err := s.formerMachines(holders)
-	for _, id := range former {
-		if !slices.ContainsFunc(out, func(c *nodepb.DisposalCopy) bool { return c.GetCentre() == id }) {
-			out = append(out, &nodepb.DisposalCopy{Centre: id, Away: true})
-		}
-	}
-	return out, err
+	return c, err
 }
 
-// obeysOrders reports whether orders reach a machine. If not, people must destroy its copy.
-func (s *Service) obeysOrders(serverID string) (bool, error) {
-	m, err := s.ledger.State().MemberByServerID(serverID)
-	return err == nil && registry.Active(m), err
-}
-
-// formerMachines returns the members that had what an order released, and were closed, removed or replaced without signing for it. No order
-// reaches their disks.
-func (s *Service) formerMachines(holders orderHolders) (ids []string, _ error) {
-	state, x, deletions := s.ledger.State(), holders.order, holders.deletions
-	owners := map[string]int64{registry.FirstOwner(x.GetRepository()): 0} // since when
-	for _, offer := range state.Handovers(registry.FirstOwner(x.GetRepository())) {
-		owners[offer.GetSuccessor()] = state.Closure(offer.GetCode()).GetClosedAtMillis()
-	}
-	for _, m := range holders.revoked {
-		signed := func(d *registrypb.Deletion) bool {
-			return d.GetHolder() == m.GetCode() && d.GetHolderSerial() == m.GetSerial()
-		}
-		if m.GetEnrolledAtMillis() > x.GetReleasedAtMillis() || slices.ContainsFunc(deletions, signed) {
-			continue
-		}
-		history, err := state.ReceiptHistory(x.GetRepository(), m.GetCode())
+// Departures dates the leaving of those of some machines that have left since an instant.
+func (s *Service) Departures(serverIDs []string, sinceMillis int64) (events []*nodepb.LaterEvent, _ error) {
+	for _, id := range serverIDs {
+		m, err := s.ledger.State().MemberByServerID(id)
 		if err != nil {
 			return nil, err
 		}
-		from, owned := owners[m.GetCode()]
-		// The receipt of a replacement overwrites that for the same manifest.
-		held := slices.ContainsFunc(holders.relevant(history), func(h *registrypb.Receipt) bool {
-			return h.GetManifestSequence() < x.GetManifestSequence() && h.GetHolderSerial() >= m.GetSerial()
-		})
-		if held || owned && from <= min(m.GetRevokedAtMillis(), x.GetReleasedAtMillis()) {
-			ids = append(ids, registry.MemberID(m))
+		if !registry.Active(m) && m.GetRevokedAtMillis() > sinceMillis {
+			events = append(events, &nodepb.LaterEvent{AtMillis: m.GetRevokedAtMillis(), Kind: "left", Subject: id})
 		}
 	}
-	return ids, nil
+	return events, nil
 }

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/custody/remains"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/records"
@@ -49,6 +50,7 @@ type Config struct {
 	Lists        *itemlist.Lists
 	Leftovers    *leftover.Service
 	Remains      *remains.Service
+	Whereabouts  *whereabouts.Service
 
 	UnverifiedImport func(context.Context, *registrypb.Record) bool // reports that release 0.4 may have misread its terms
 }
@@ -74,6 +76,7 @@ type Service struct {
 	leftovers *leftover.Service
 	remains   *remains.Service
 
+	whereabouts      *whereabouts.Service
 	quarantine       *intake.Quarantine
 	unverifiedImport func(context.Context, *registrypb.Record) bool
 
@@ -92,7 +95,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
 		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists, quarantine: c.Quarantine, unverifiedImport: c.UnverifiedImport,
-		leftovers: c.Leftovers, remains: c.Remains,
+		leftovers: c.Leftovers, remains: c.Remains, whereabouts: c.Whereabouts,
 		inspected: throughput.Open(c.Node, c.Log, "inspection", c.Node.Preservation.Every),
 	}
 }

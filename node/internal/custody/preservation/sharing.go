@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
@@ -19,8 +20,8 @@ import (
 
 // Sealed fields of a disposal's order; their values are separated by spaces.
 const (
-	hiddenSharing    = "kept_by"
-	hiddenUnsearched = "unsearched"
+	hiddenSharing    = whereabouts.SealedKeptBy
+	hiddenUnsearched = whereabouts.SealedUnsearched
 	hiddenConverted  = "converted"
 	hiddenVersions   = "versions"
 )

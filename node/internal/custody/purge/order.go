@@ -176,7 +176,18 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 			return err
 		}
 	}
-	return nil
+	return s.registerWhereabouts(ctx, rec)
+}
+
+// registerWhereabouts stores the machines and media for the report of a purge that was just ordered.
+func (s *Service) registerWhereabouts(ctx context.Context, rec *registrypb.Record) error {
+	p, err := s.c.Ledger.State().Purge(rec.GetSeq())
+	if err != nil {
+		return err
+	}
+	orders, err := s.ordersOf(p)
+	s.c.Preservation.RegisterWhereabouts(ctx, orders)
+	return err
 }
 
 // repositoriesOf returns the repositories that may have a record's bag or item list, its own last.

@@ -2,6 +2,7 @@ package purge
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -11,8 +12,10 @@ import (
 
 	"dengbei/node/client/handover"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -32,6 +35,7 @@ type report struct {
 	Purge     *nodepb.RecordPurge
 	Centres   []*nodepb.PurgeCentre // that may have had the record
 	Later     page.Later
+	Media     page.Media
 	Figures   recordinfo.Figures
 	Authority string // of the record; a successor may sign this copy
 
@@ -49,12 +53,17 @@ func (r *report) When(millis int64) string { return r.At(call.TimeOf(millis)) }
 // Centre names a centre by its code or server ID.
 func (r *report) Centre(id string) string {
 	code, _, _ := strings.Cut(id, "-")
-	return r.divisions.FullNameAt(code, r.Purge.GetBlockedAtMillis()) + " " + id
+	return cmp.Or(r.Purge.GetCentreNames()[code], r.divisions.FullNameAt(code, r.Purge.GetBlockedAtMillis())) + " " + id
 }
 
 // HasUnknownMedia reports whether more carriers may have the record than the report names.
 func (r *report) HasUnknownMedia() bool {
 	return preservation.OpenPlaces(r.Purge.GetOpenPlaces()).HasUnknownMedia()
+}
+
+// ListedMedia returns the carriers that were listed at the order, and are still to be destroyed.
+func (r *report) ListedMedia() page.Media {
+	return slices.DeleteFunc(slices.Clone(r.Media), func(m page.Medium) bool { return !m.Left() || !m.FoundAt.IsZero() })
 }
 
 // Searches returns those of the owner's data directory.
@@ -86,15 +95,36 @@ func redrawnItems(rec *registrypb.Record, remainders []*registrypb.Record) []str
 	return idsOf(rec, ordinals)
 }
 
-// sealedOfficerName is the sealed field of a block or a decision with the full name that its officer had then. Release 0.6 has sealed none.
-const sealedOfficerName = "officer_name"
-
 // officer names the one who has taken a step, with the account that the audit log has.
 func (s *Service) officer(sealed []byte, account string) string {
-	if name := s.field(sealed, sealedOfficerName); name != "" {
+	if name := s.field(sealed, keyring.HiddenOfficerName); name != "" {
 		return name + " (" + account + ")"
 	}
 	return account
+}
+
+// addOutcomeTo adds the centres and media of an ordered purge to its report, and what has become known of them since.
+func (s *Service) addOutcomeTo(r *report, facts *whereabouts.Facts) error {
+	v := r.Purge
+	var away []string
+	for _, c := range v.GetCentres() {
+		if !c.GetHadFiles() && !slices.Contains(facts.Replicas, c.GetCentre()) {
+			r.Later = append(r.Later, page.Event{At: call.TimeOf(c.GetErasedAtMillis()), Kind: "confirmed", Subject: c.GetCentre()})
+			continue
+		}
+		if r.Centres = append(r.Centres, c); c.GetAway() && !hasAnswered(c) {
+			away = append(away, c.GetCentre())
+		}
+	}
+
+	r.Media = handover.Media(v.GetCarriers(), nil, v.GetDestroyedCarriers(), v.GetCarrierNotes())
+
+	left, err := s.c.Preservation.Departures(away, v.GetPurgedAtMillis())
+	r.Later = slices.Concat(r.Later, handover.Later(left), handover.Later(facts.Discoveries()), r.Media.Later())
+	if v.GetProvisional() {
+		r.Later = append(r.Later, page.Event{Kind: "provisional"})
+	}
+	return err
 }
 
 // Report implements [nodepb.PurgesServer].
@@ -107,7 +137,7 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	if err != nil {
 		return nil, err
 	}
-	v, err := s.view(ctx, rec, p)
+	v, facts, err := s.viewWithFacts(ctx, rec, p)
 	if err != nil {
 		return nil, err
 	}
@@ -125,11 +155,9 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	r.Authority, _, _ = strings.Cut(v.GetNumber(), "-")
 	_, r.Later = handover.CentreAt(r.divisions, r.Authority, v.GetBlockedAtMillis())
 	r.Later = append(r.Later, page.Event{At: time.Now(), Kind: "printed", Subject: call.AccountOf(rpc.CallerOf(ctx).Subject)})
-	for _, c := range v.GetCentres() {
-		if m, err := state.MemberByServerID(c.GetCentre()); err == nil && m.GetEnrolledAtMillis() > v.GetPurgedAtMillis() && !c.GetHadFiles() {
-			r.Later = append(r.Later, page.Event{At: call.TimeOf(c.GetErasedAtMillis()), Kind: "confirmed", Subject: c.GetCentre()})
-		} else {
-			r.Centres = append(r.Centres, c)
+	if facts != nil {
+		if err := s.addOutcomeTo(r, facts); err != nil {
+			return nil, err
 		}
 	}
 	for _, x := range v.GetSharing() {

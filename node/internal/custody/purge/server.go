@@ -156,7 +156,7 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 	}
 	hidden.Fields[recordinfo.SealedFigures] = string(figures)
 	hidden.Fields[keyring.HiddenEnteredAt] = fmt.Sprint(s.c.Ledger.Now().UnixMilli())
-	hidden.Fields[sealedOfficerName] = s.c.Records.OfficerName(ctx)
+	hidden.Fields[keyring.HiddenOfficerName] = s.c.Records.OfficerName(ctx)
 	if forItems {
 		hidden.Fields[sealedForItems] = "true"
 	}
@@ -264,7 +264,7 @@ func (s *Service) decision(p *registrypb.Purge, by, reason string) (*registrypb.
 	}
 	hidden.Fields = map[string]string{keyring.HiddenDecidedBy: by, keyring.HiddenReason: reason}
 	if account, centre, _ := strings.Cut(by, "@"); centre == s.c.Node.Centre {
-		hidden.Fields[sealedOfficerName] = s.c.Records.AccountName(account)
+		hidden.Fields[keyring.HiddenOfficerName] = s.c.Records.AccountName(account)
 	}
 	c := &registrypb.DecidePurge{Authority: s.c.Node.Centre, Seq: b.GetSeq(), Id: b.GetId()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {

@@ -1,15 +1,18 @@
 package purge
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -50,6 +53,12 @@ func (s *Service) field(sealed []byte, name string) string {
 }
 
 func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge) (*nodepb.RecordPurge, error) {
+	v, _, err := s.viewWithFacts(ctx, rec, p)
+	return v, err
+}
+
+// viewWithFacts also returns what is registered for the order that names the record; nil before there is one.
+func (s *Service) viewWithFacts(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge) (*nodepb.RecordPurge, *whereabouts.Facts, error) {
 	block, _ := s.c.Keys.OpenHidden(p.GetBlock().GetSealed()) // empty if this centre has lost the key
 	v := &nodepb.RecordPurge{
 		Number: rec.GetNumber(), Id: idOf(p), State: stateOf(p), Reason: block.Fields[keyring.HiddenReason],
@@ -59,70 +68,81 @@ func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registryp
 		PurgedAtMillis: p.GetPurgedAtMillis(), Pending: s.isPending(rec, p),
 	}
 	if err := errors.Join(s.addWork(v, rec, p), s.addRemainders(v, rec, p)); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	if v.GetState() == stateOrdered {
+		facts, err := s.addOutcome(ctx, v, rec, p)
+		return v, facts, err
+	}
+
 	// Without its repository's events: the recovery of a centre restores those, and gives nothing out.
 	err := s.c.Ledger.State().RecordEvents(rec.GetSeq(), []life.Event{life.Restored}, func(e *registrypb.Event) {
 		v.RestoredAtMillis = append(v.RestoredAtMillis, e.GetAtMillis())
 	})
-	if err != nil {
-		return nil, err
-	}
-	switch v.GetState() {
-	case stateApproved:
+	if v.GetState() == stateApproved {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if why := s.waits[rec.GetSeq()]; why != nil {
 			v.WaitsFor = strings.ToValidUTF8(why.Error(), "?")
 		}
-	case stateOrdered:
-		return v, s.addOutcome(ctx, v, rec, p)
 	}
-	return v, nil
+	return v, nil, err
+}
+
+// ordersOf returns the orders on the report of a purge, the newest last.
+func (s *Service) ordersOf(p *registrypb.Purge) ([]*registrypb.Release, error) {
+	earlier, err := whereabouts.EarlierOrders(s.c.Ledger.State(), p.GetBlock().GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	orders, err := s.c.Ledger.State().PurgeOrders(p)
+	return append(earlier, orders...), err
 }
 
 // addOutcome adds who has deleted a purged record, and where it may still be.
-func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *registrypb.Record, p *registrypb.Purge) error {
-	state := s.c.Ledger.State()
-	centres, err := s.replicas(rec)
+func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *registrypb.Record, p *registrypb.Purge) (*whereabouts.Facts, error) {
+	orders, err := s.ordersOf(p)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	orders, err := state.PurgeOrders(p)
-	if err != nil {
-		return err
-	}
-	// A disposal may have taken the content before, and its holders and carriers count too.
-	earlier, err := state.Releases(rec.GetRepository())
-	if err != nil {
-		return err
-	}
-	earlier = slices.DeleteFunc(earlier, func(x *registrypb.Release) bool {
-		return x.GetTerms().GetReason() == reason || !slices.Contains(x.GetRecords(), rec.GetSeq())
-	})
+
 	var open preservation.OpenPlaces
-	for _, x := range append(earlier, orders...) {
+	var copies []*nodepb.DisposalCopy
+	var facts *whereabouts.Facts
+	var named *registrypb.Release
+	v.CentreNames = map[string]string{}
+	for _, x := range orders {
 		shown, err := s.c.Preservation.ShowRelease(ctx, x)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for _, c := range shown.GetCopies() {
-			centres.noteCopy(s.c.ServerID, c)
+		if x.GetTerms().GetPurge() != nil && slices.Contains(x.GetRecords(), rec.GetSeq()) {
+			named, facts, v.Searches = x, shown.Facts, shown.GetSearches()
 		}
+
+		copies = append(copies, shown.GetCopies()...)
 		open.Add(shown.GetOtherCopies()...)
-		v.Searches = shown.GetSearches() // those of the last order, which names the record
-		v.Carriers = append(v.Carriers, shown.GetCarriers()...)
-		for _, d := range shown.GetDestroyedCarriers() {
-			if !slices.ContainsFunc(v.GetDestroyedCarriers(), func(known *nodepb.CarrierDestruction) bool { return known.GetNumber() == d.GetNumber() }) {
-				v.DestroyedCarriers = append(v.DestroyedCarriers, d)
-			}
-		}
+		addOrder(v, shown.DisposalRelease)
 	}
-	v.Carriers = slices.Compact(slices.Sorted(slices.Values(v.GetCarriers())))
-	last := orders[len(orders)-1]
-	v.Countersigner = last.GetTerms().GetCountersigner()
+	if named == nil {
+		return nil, fmt.Errorf("no order names the purged record %s: %w", rec.GetNumber(), registry.ErrNotFound)
+	}
+
+	v.MediaHolders = slices.Sorted(slices.Values(facts.MediaHolders))
+	for _, g := range facts.GivenOut {
+		v.RestoredAtMillis = append(v.RestoredAtMillis, g.AtMillis...)
+	}
+	centres, err := s.replicas(rec, facts.Replicas)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range copies {
+		centres.noteCopy(s.c.ServerID, c)
+	}
+
+	v.Countersigner = named.GetTerms().GetCountersigner()
 	shared := sharing{Unread: true}
-	_ = json.Unmarshal([]byte(s.field(last.GetSealed(), sealedSharing)), &shared) // without the key it stays unread
+	_ = json.Unmarshal([]byte(s.field(named.GetSealed(), sealedSharing)), &shared) // without the key it stays unread
 	v.Uncompared, v.ContentUnread, v.DamagedRepositories = uint32(shared.Uncompared), shared.Unread, shared.Damaged
 	v.UnsearchedRepositories = shared.Unsearched
 	for _, number := range slices.Sorted(maps.Keys(shared.Links)) {
@@ -143,8 +163,48 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 			v.State = stateOrdered
 		}
 	}
-	v.MediaHolders, err = s.mediaHolders(rec)
-	return err
+	return facts, nil
+}
+
+// addOrder adds the media and names of one order to those of the orders before it.
+func addOrder(v *nodepb.RecordPurge, order *nodepb.DisposalRelease) {
+	// A medium that an earlier order has listed keeps that order's note, or none.
+	listed := slices.Clone(v.GetCarriers())
+	for _, d := range v.GetDestroyedCarriers() {
+		listed = append(listed, d.GetNumber())
+	}
+	for _, note := range order.GetCarrierNotes() {
+		if !slices.Contains(listed, note.GetNumber()) && noteOn(v, note.GetNumber()) == nil {
+			v.CarrierNotes = append(v.CarrierNotes, note)
+		}
+	}
+	for _, number := range order.GetCarriers() {
+		inDoubt := slices.ContainsFunc(order.GetCarrierNotes(), func(n *nodepb.CarrierNote) bool { return n.GetNumber() == number && n.GetUncertain() })
+		if note := noteOn(v, number); note != nil {
+			wasInDoubt := note.GetUncertain() || note.GetClearedAtMillis() != 0
+			note.Uncertain, note.ClearedAtMillis = wasInDoubt && inDoubt, 0
+		}
+	}
+
+	v.Carriers = slices.Compact(slices.Sorted(slices.Values(append(v.Carriers, order.GetCarriers()...))))
+	for _, d := range order.GetDestroyedCarriers() {
+		if !slices.Contains(listed, d.GetNumber()) {
+			v.DestroyedCarriers = append(v.DestroyedCarriers, d)
+		}
+	}
+
+	for code, name := range order.GetCentreNames() {
+		v.CentreNames[code] = cmp.Or(v.CentreNames[code], name)
+	}
+	v.Provisional = v.GetProvisional() || order.GetProvisional()
+}
+
+// noteOn returns the note of a purge on a carrier, or nil.
+func noteOn(v *nodepb.RecordPurge, number string) *nodepb.CarrierNote {
+	if i := slices.IndexFunc(v.GetCarrierNotes(), func(n *nodepb.CarrierNote) bool { return n.GetNumber() == number }); i >= 0 {
+		return v.GetCarrierNotes()[i]
+	}
+	return nil
 }
 
 func hasAnswered(c *nodepb.PurgeCentre) bool { return c.GetErasedAtMillis() != 0 && hasObeyed(c) }
@@ -176,18 +236,17 @@ func (all centres) noteCopy(owner string, x *nodepb.DisposalCopy) {
 	c.HadFiles, c.Away = true, c.GetAway() || x.GetAway()
 }
 
-// replicas returns the members that had a record's entry in their registry, with their confirmations.
-func (s *Service) replicas(rec *registrypb.Record) (centres, error) {
+// replicas returns the members that had a record's entry in their registry, and later ones that have answered, with their confirmations.
+func (s *Service) replicas(rec *registrypb.Record, serverIDs []string) (centres, error) {
 	state, all := s.c.Ledger.State(), centres{}
-	members, err := state.AllMembers()
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range members {
-		if m.GetEnrolledAtMillis() <= rec.GetPurgedAtMillis() && (registry.Active(m) || m.GetRevokedAtMillis() >= rec.GetRegisteredAtMillis()) {
-			all[registry.MemberID(m)] = &nodepb.PurgeCentre{Centre: registry.MemberID(m), Away: !registry.Active(m)}
+	for _, id := range serverIDs {
+		m, err := state.MemberByServerID(id)
+		if err != nil {
+			return nil, err
 		}
+		all[id] = &nodepb.PurgeCentre{Centre: id, Away: !registry.Active(m)}
 	}
+
 	confirmations, err := state.PurgeConfirmations(rec.GetSeq())
 	for _, c := range confirmations {
 		id := registry.ServerID(c.GetCode(), c.GetSerial())
@@ -197,18 +256,6 @@ func (s *Service) replicas(rec *registrypb.Record) (centres, error) {
 		all[id].ErasedAtMillis, all[id].ExportedAtMillis = c.GetErasedAtMillis(), c.GetExportedAtMillis()
 	}
 	return all, err
-}
-
-// mediaHolders returns the archives without a node to which a record's repository is or was shipped.
-func (s *Service) mediaHolders(rec *registrypb.Record) (names []string, _ error) {
-	state := s.c.Ledger.State()
-	agreements, err := state.Agreements("", "")
-	for _, a := range agreements {
-		if state.CentreOf(a.GetOwner()) == s.c.Node.Centre && registry.Ships(a, rec.GetClass()) && a.GetFromMillis() <= rec.GetPurgedAtMillis() {
-			names = append(names, a.GetHolder()+" "+a.GetByMedia().GetName())
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(names))), err
 }
 
 // openNotice is how long officers are reminded of a purge with open places. No further step ends that state.
@@ -250,7 +297,7 @@ func (s *Service) Due(ctx context.Context) (items []*nodepb.DueItem, _ error) {
 		}
 		if left := v.GetCarriers(); len(left) > 0 { // for the custodian, who sees no purges
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "disposal", Subject: rec.GetRepository(), Count: uint32(len(left)), SinceMillis: p.GetPurgedAtMillis()},
-				message.New("due.carrier_disposal", "carriers", strings.Join(left, ", "))))
+				whereabouts.Reminder(left, v.GetCarrierNotes())))
 		}
 	}
 	return items, err

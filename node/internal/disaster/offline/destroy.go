@@ -70,7 +70,8 @@ func (s Server) Destroy(ctx context.Context, req *nodepb.DestroyCarrierRequest) 
 	if err := deleteImage(e); err != nil { // first: nothing would remind of it afterwards
 		return nil, err
 	}
-	d := &carrier.Destruction{Witnesses: [2]string(witnesses), By: call.AccountOf(rpc.CallerOf(ctx).Subject), Lost: req.GetLost()}
+	d := &carrier.Destruction{Witnesses: [2]string(witnesses), By: call.AccountOf(rpc.CallerOf(ctx).Subject), ByName: s.c.Info.OfficerName(ctx),
+		Lost: req.GetLost()}
 	if err := s.c.Offsite.Register(ctx, carrier.Report{Carrier: e.Carrier, GivenUp: strings.TrimSpace(req.GetMethod()), Destruction: d}); err != nil {
 		return nil, err
 	}

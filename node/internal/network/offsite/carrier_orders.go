@@ -24,6 +24,7 @@ type releasedFile struct {
 	at      carrier.Mark
 	order   *registrypb.Release
 	content bool // it is a pack or a document
+	guessed bool // a manifest is lost, or nothing says from which packs a later one was made
 }
 
 // releasedFiles caches [Service.releasedBy], which reads all earlier manifests.
@@ -56,8 +57,8 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 	}
 
 	orders = slices.DeleteFunc(orders, func(o *registrypb.Release) bool { return o.GetManifestSequence() >= x.GetManifestSequence() })
-	l, wanted := loading{service: s, repository: x.GetRepository()}, map[string]*registrypb.Release{}
-	if err := s.addReleased(ctx, wanted, x); err != nil {
+	l, wanted := loading{service: s, repository: x.GetRepository()}, map[string]releasedFile{}
+	if err := s.addReleased(ctx, wanted, false, x); err != nil {
 		return nil, err
 	}
 
@@ -72,29 +73,34 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 			if err := s.requireRecovered(); err != nil {
 				return nil, err
 			}
-			found, lost = append(found, releasedFile{carrier.Mark{Manifest: sequence}, x, true}), append(lost, m)
+			found, lost = append(found, releasedFile{at: carrier.Mark{Manifest: sequence}, order: x, content: true, guessed: true}), append(lost, m)
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		follow := false
+		follow, sure := false, false
 		for _, f := range history { // see toWrite
 			if f.GetFoundSequence() == sequence {
 				files = append(files, manifest.File{Name: f.GetName()})
 			}
 		}
 		for i, f := range files {
-			if order := wanted[f.Name]; order != nil {
-				_, document := filestore.DocumentDigest(f.Name)
-				pack := strings.HasPrefix(f.Name, "data/")
-				found, follow = append(found, releasedFile{carrier.Mark{Manifest: sequence, Files: uint64(i)}, order, pack || document}), follow || pack
+			file, ok := wanted[f.Name]
+			if !ok {
+				continue
 			}
+			_, document := filestore.DocumentDigest(f.Name)
+			pack := strings.HasPrefix(f.Name, "data/")
+			file.at, file.content = carrier.Mark{Manifest: sequence, Files: uint64(i)}, pack || document
+			found = append(found, file)
+			follow, sure = follow || pack, sure || (pack && !file.guessed)
 		}
 		if !follow {
 			continue
 		}
-		if err := s.addReleased(ctx, wanted, repackedFrom(m, orders)...); err != nil {
+		sources, named := repackedFrom(m, orders)
+		if err := s.addReleased(ctx, wanted, !sure || !named, sources...); err != nil {
 			return nil, err
 		}
 	}
@@ -116,30 +122,32 @@ func (s *Service) requireRecovered() error {
 }
 
 // addReleased notes for each file of some orders which of them has released it.
-func (s *Service) addReleased(ctx context.Context, files map[string]*registrypb.Release, orders ...*registrypb.Release) error {
+func (s *Service) addReleased(ctx context.Context, files map[string]releasedFile, guessed bool, orders ...*registrypb.Release) error {
 	for _, x := range orders {
 		doc, err := s.repos.Order(ctx, x)
 		if err != nil && !errors.Is(err, rpc.ErrLost) { // the caller meets a lost manifest in its turn
 			return err
 		}
 		for _, name := range doc.Released {
-			files[name] = x
+			if known, ok := files[name]; !ok || known.guessed || !guessed {
+				files[name] = releasedFile{order: x, guessed: guessed}
+			}
 		}
 	}
 	return nil
 }
 
 // repackedFrom returns those of some orders whose released packs may be the source of the packs that a manifest has brought.
-func repackedFrom(m *registrypb.Manifest, orders []*registrypb.Release) []*registrypb.Release {
+func repackedFrom(m *registrypb.Manifest, orders []*registrypb.Release) (sources []*registrypb.Release, named bool) {
 	if m.GetSnapshot() != "" { // a backup brings new data
-		return nil
+		return nil, true
 	}
 	for _, x := range orders {
 		if x.GetRewritten() == m.GetSequence() {
-			return []*registrypb.Release{x}
+			return []*registrypb.Release{x}, true
 		}
 	}
-	return orders // no order names a salvage, or a plan that was made again
+	return orders, false // no order names a salvage, or a plan that was made again
 }
 
 // isOn goes by whole backups for a plain carrier, which has their records' proofs too.
@@ -163,40 +171,48 @@ func (s *Service) mediumHas(e *carrier.Entry, x *registrypb.Release) bool {
 		(slices.ContainsFunc(x.GetRecords(), has) || e.Kind == carrier.Readable && slices.ContainsFunc(x.GetItemRecords(), has))
 }
 
-// AffectedCarriers returns the carriers to which something was written that an order has destroyed. A medium stands for its parts.
-func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, x *registrypb.Release) ([]*carrier.Entry, error) {
-	affected := map[string]bool{}
+// Affected is a carrier to which something was written that an order has destroyed.
+type Affected struct {
+	*carrier.Entry
+	Uncertain bool // the manifests cannot tell whether it was
+}
+
+// AffectedCarriers returns the carriers that an order concerns. A medium stands for its parts. The caller may know a manifest, from, before
+// which the packs that earlier orders have released had nothing of this one.
+func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, x *registrypb.Release, from uint64) (affected []Affected, _ error) {
+	sure := map[string]bool{} // by the number of each carrier that is concerned
 	for _, e := range all.Entries() {
 		lost, err := s.hasLostCopy(e, x)
 		if err != nil {
 			return nil, err
 		}
-		if lost || e.Kind != "" && s.mediumHas(e, x) {
-			affected[e.Number] = true
-		} else if e.Repository == x.GetRepository() {
-			files, err := s.releasedBy(ctx, x)
-			if err != nil {
-				return nil, err
-			}
-			if slices.ContainsFunc(files, func(f releasedFile) bool { return f.isOn(e) }) {
-				affected[cmp.Or(e.Contents.PartOf, e.Number)] = true
-			}
+		if lost || (e.Kind != "" && s.mediumHas(e, x)) {
+			sure[e.Number] = true
+			continue
 		}
-	}
-	return slices.DeleteFunc(slices.Clone(all.Entries()), func(e *carrier.Entry) bool { return !affected[e.Number] }), nil
-}
+		if e.Repository != x.GetRepository() {
+			continue
+		}
 
-// CarriersWith lists the carriers that still have something of what an order has destroyed, and those that had.
-func (s *Service) CarriersWith(ctx context.Context, all *carrier.Inventory, x *registrypb.Release) (left []string, destroyed []*nodepb.CarrierDestruction, _ error) {
-	affected, err := s.AffectedCarriers(ctx, all, x)
-	for _, e := range affected {
-		if !e.Gone {
-			left = append(left, e.Number)
-		} else if e.Destruction != nil {
-			destroyed = append(destroyed, DestructionOf(e))
+		files, err := s.releasedBy(ctx, x)
+		if err != nil {
+			return nil, err
+		}
+		number := cmp.Or(e.Contents.PartOf, e.Number)
+		for _, f := range files {
+			tooOld := f.order.GetManifestSequence() != x.GetManifestSequence() && f.at.Manifest < from
+			if !tooOld && f.isOn(e) {
+				sure[number] = sure[number] || !f.guessed
+			}
 		}
 	}
-	return left, destroyed, err
+
+	for _, e := range all.Entries() {
+		if isSure, concerned := sure[e.Number]; concerned {
+			affected = append(affected, Affected{Entry: e, Uncertain: !isSure})
+		}
+	}
+	return affected, nil
 }
 
 // Outdated returns the numbers of the carriers that some disposal or purge wants destroyed.
@@ -222,12 +238,14 @@ func (s *Service) Outdated(ctx context.Context, all *carrier.Inventory) (map[str
 			if !storage.IsDestruction(x) && !slices.ContainsFunc(x.GetRecords(), purged) { // a version may be purged after it has expired
 				continue
 			}
-			left, _, err := s.CarriersWith(ctx, all, x)
+			affected, err := s.AffectedCarriers(ctx, all, x, 0)
 			if err != nil {
 				return nil, err
 			}
-			for _, number := range left {
-				outdated[number] = true
+			for _, e := range affected {
+				if !e.Gone {
+					outdated[e.Number] = true
+				}
 			}
 		}
 	}
@@ -240,5 +258,6 @@ func DestructionOf(e *carrier.Entry) *nodepb.CarrierDestruction {
 	if d == nil {
 		return nil
 	}
-	return &nodepb.CarrierDestruction{Number: e.Number, Witnesses: d.Witnesses[:], Method: e.GivenUp, Lost: d.Lost, By: d.By, AtMillis: e.ReportedAt().UnixMilli()}
+	return &nodepb.CarrierDestruction{Number: e.Number, Witnesses: d.Witnesses[:], Method: e.GivenUp, Lost: d.Lost, By: d.By, ByName: d.ByName,
+		AtMillis: e.ReportedAt().UnixMilli()}
 }

@@ -67,6 +67,9 @@ const (
 	HiddenDecidedBy  = "decided_by"
 )
 
+// HiddenOfficerName is the full name that the officer of a step had then, for its paper. Release 0.6 has sealed none.
+const HiddenOfficerName = "officer_name"
+
 // HiddenEnteredAt is when a block or hold began to count at its own centre, which without a quorum is long before its registration.
 const HiddenEnteredAt = "entered_at"
 
