@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dengbei/node/client/handover"
 	"dengbei/node/identity"
@@ -15,6 +16,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/registry/intake"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
@@ -238,5 +240,21 @@ func TestHolderThatGaveUpItsCopyKeepsItsLineWhenItTakesOneAgain(t *testing.T) {
 	files, _ := leaving.onDisk(t, fixture.Owned)
 	if added := fixture.AddedLines(t, signed.page, paper().page); added != "" || len(files) == 0 || !signed.deleted[leaving.serverID] {
 		t.Errorf("with %d files at the holder again, the paper has gained %q; want its time of deletion, and no change", len(files), added)
+	}
+}
+
+func TestDisposalStoresTheNamesOfItsOfficers(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t, servicetest.Waiting(0))
+	c.employ(t, map[string]string{"registrar": "张敏", "deputy": "李强"})
+	id := c.Destroyed(t, c.Expired(t, "goes")...).GetId()
+	successor := account.Assignment{Name: "deputy", FullName: "继任者", Role: identity.Registrar, Replace: true}
+	fixture.Must(t, errorOf(c.accounts.Assign(successor, time.Now())))
+
+	d, err := preservation.DisposalsServer{Service: c.services.Preservation}.Show(c.Caller(t, "deputy", identity.Registrar), &nodepb.ShowDisposalRequest{Id: id})
+	fixture.Must(t, err)
+	got := []string{d.GetPreparedByName(), d.GetApprovedByName(), d.GetReleases()[0].GetReleasedByName()}
+	if want := []string{"张敏", "李强", "李强"}; !slices.Equal(got, want) {
+		t.Errorf("the officers are %v; want %v", got, want)
 	}
 }
