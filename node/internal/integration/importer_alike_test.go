@@ -24,6 +24,30 @@ func (h *holdings) recode(n, to int, title string) {
 	h.changeTerms()
 }
 
+// moveToFonds corrects the fonds in an item's code, and gives it a title.
+func (h *holdings) moveToFonds(n int, title string) {
+	code := "Z9" + holdingCode(n)[strings.Index(holdingCode(n), "-"):]
+	folder := filepath.Dir(h.file(n))
+	must(h.t, os.Rename(folder, filepath.Join(filepath.Dir(folder), code)))
+	h.rows[n] = fmt.Sprintf("%s,%s,示例县人民政府,19900305,30年,无\n", code, title)
+	h.changeTerms()
+}
+
+func TestAnImportAsksAboutARestrictedItemThatKeepsOnlyItsPlaceInTheFonds(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 2, (*holdings).changeTerms)
+	h.awaitLists()
+	h.correctNewest(1, "密级", "内部")
+	for n := 1; n <= 2; n++ {
+		h.write(n, fmt.Sprint("重扫之后的正文", n))
+		h.moveToFonds(n, "通知")
+	}
+
+	h.cancel(false)
+	h.want("planned 0/1/1/0 alike:2")
+}
+
 func TestAnImportAsksAboutARowThatResemblesAnItemWithWork(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
@@ -87,12 +111,10 @@ func TestADestroyedItemIsImportedAgainOnlyByTwoOfficers(t *testing.T) {
 		"unchanged":          func(*holdings) {},
 		"with another code":  func(h *holdings) { h.recode(1, 7, "题名1号") },
 		"with another title": func(h *holdings) { h.recode(1, 7, "另一题名") },
-		"in another fonds": func(h *holdings) {
-			code := "Z9" + holdingCode(1)[strings.Index(holdingCode(1), "-"):]
-			folder := filepath.Dir(h.file(1))
-			must(h.t, os.Rename(folder, filepath.Join(filepath.Dir(folder), code)))
-			h.rows[1] = code + ",题名1号,示例县人民政府,19900305,30年,无\n"
-			h.changeTerms()
+		"in another fonds":   func(h *holdings) { h.moveToFonds(1, "题名1号") },
+		"rescanned and retitled in another fonds": func(h *holdings) {
+			h.write(1, "重扫之后的正文")
+			h.moveToFonds(1, "另一题名")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

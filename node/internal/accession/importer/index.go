@@ -45,7 +45,8 @@ const (
 	knowsGroup        = iota // its sealed values are purged or cannot be opened
 	knowsTags                // enough for a run
 	knowsFingerprints        // from its item list, as release 0.4 has read it
-	knowsTraits              // from its item list; enough for a plan
+	knowsTraits              // from its item list, as release 0.6 has read it
+	knowsPlaces              // from its item list; enough for a plan
 )
 
 const schema = `
@@ -296,7 +297,7 @@ func (x *index) recordsOf(id string) (all []*registrypb.Record, err error) {
 func (x *index) addFingerprints(ctx context.Context, hold func(ctx context.Context, rec *registrypb.Record, since string) error) error {
 	var records []*registrypb.Record
 	err := x.use(func() (err error) {
-		records, err = x.records("knows IN (?, ?)", knowsTags, knowsFingerprints)
+		records, err = x.records("knows IN (?, ?, ?)", knowsTags, knowsFingerprints, knowsTraits)
 		return err
 	})
 	if err != nil {
@@ -312,7 +313,7 @@ func (x *index) addFingerprints(ctx context.Context, hold func(ctx context.Conte
 		err := x.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 			key, fingerprint := importplan.Identify(it)
 			sizes, specific := importplan.TraitsOf(it)
-			items = append(items, listedItem{key, fingerprint, append(specific, sizes)})
+			items = append(items, listedItem{key, fingerprint, append(specific, sizes, importplan.PlaceTrait(it.Code))})
 			if i := slices.IndexFunc(it.Metadata, statesHold); i >= 0 {
 				heldSince = cmp.Or(heldSince, it.Metadata[i].Value)
 			}
@@ -369,7 +370,7 @@ func putListed(tx *sql.Tx, seq uint64, items []listedItem) error {
 			}
 		}
 	}
-	_, err = tx.Exec("UPDATE records SET knows = ? WHERE seq = ?", knowsTraits, seq)
+	_, err = tx.Exec("UPDATE records SET knows = ? WHERE seq = ?", knowsPlaces, seq)
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 	"dengbei/registry/item"
 )
 
-// A row that has only its title or its content in common with a registered item may be that item, or another. If the item has something
+// A row that has only its title, its content or its place in the fonds in common with a registered item may be that item, or another. If the item has something
 // to lose, officers say which.
 
 // Doubt is what stands between a row and a registered item that it may be. The zero value is none.
@@ -81,7 +81,9 @@ func (b *builder) isAlike(d *draft, files []File, c Registration, sums map[strin
 		return b.hasRowOrFileOf(d, files, c)
 	}
 	hasTitle := d.fields.Title == v.First.Title || d.fields.Title == v.Now.Title
-	if c.SameSource && hasTitle && b.isDistinctive(d.row) {
+	place := PlaceInFonds(d.fields.Code)
+	hasPlace := place != "" && place == PlaceInFonds(v.First.Code)
+	if c.SameSource && (hasPlace || hasTitle && b.isDistinctive(d.row)) {
 		return true, nil
 	}
 	return b.hasContentOf(files, v.First, sums)

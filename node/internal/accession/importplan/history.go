@@ -103,6 +103,18 @@ func sizesTrait(files []File) Trait {
 	return traitOf(all)
 }
 
+// PlaceTrait returns that of [PlaceInFonds].
+func PlaceTrait(code string) Trait { return traitOf(hashOf("p", PlaceInFonds(code), "")) }
+
+// PlaceInFonds returns what a corrected fonds leaves of a code. It is empty for a code of one part.
+func PlaceInFonds(code string) string {
+	key := typed.CodeKey(code)
+	if at := strings.IndexAny(key, "-·."); at >= 0 {
+		return key[at:]
+	}
+	return ""
+}
+
 var rowTraitFields = []string{fieldTitle, fieldYear, fieldVolume, fieldItemNumber, fieldNumber, fieldPageNumber}
 
 func rowTrait(metadata []intake.Element) Trait {
@@ -206,9 +218,12 @@ func describesContent(field string) bool {
 
 // candidates returns the registered items that have a trait of a row, and no row of their own.
 func (b *builder) candidates(d *draft, files []File) (found []Registration, _ error) {
-	traits, sizes := []Trait{rowTrait(d.metadata)}, sizesTrait(files)
+	traits, sizes, place := []Trait{rowTrait(d.metadata)}, sizesTrait(files), PlaceTrait(d.fields.Code)
 	if n := len(files); n > 0 {
 		traits = slices.Compact(append(traits, files[0].trait(), files[n/2].trait(), files[n-1].trait(), sizes))
+	}
+	if PlaceInFonds(d.fields.Code) != "" {
+		traits = append(traits, place)
 	}
 
 	for _, trait := range traits {
@@ -217,7 +232,8 @@ func (b *builder) candidates(d *draft, files []File) (found []Registration, _ er
 			return nil, err
 		}
 		for _, c := range alike {
-			if (trait != sizes || c.SameSource) && !b.isClaimed(c.Key) && !slices.Contains(found, c) {
+			isCommon := trait == sizes || trait == place // items of any source have it
+			if (!isCommon || c.SameSource) && !b.isClaimed(c.Key) && !slices.Contains(found, c) {
 				found = append(found, c)
 			}
 		}
