@@ -149,13 +149,19 @@ func (l *Lineage) Newest(v Version) Version {
 }
 
 // DestroyedAt returns when an appraisal has destroyed the item that this is a version of, in milliseconds; 0 if none has. The files of
-// an earlier version may still be stored, as in a container.
+// an earlier version may still be stored, as in a container. A guessed version counts if it has just the files that were destroyed.
 func (l *Lineage) DestroyedAt(v Version) int64 {
 	if at := ItemDestroyedAt(v.Record, v.Ordinal); at != 0 {
 		return at
 	}
 
-	newest := l.Newest(v)
+	newest := v
+	for _, later := range l.Later(v) {
+		if !later.Guessed || !later.Changed {
+			newest = later
+		}
+	}
+
 	r := newest.Record
 	if r.GetExpired() || r.GetDestroyedAtMillis() == r.GetPurgedAtMillis() { // neither is an appraisal
 		return ItemDestroyedAt(r, newest.Ordinal)

@@ -128,6 +128,30 @@ func TestAGuessedEarlierVersionIsNotDestroyed(t *testing.T) {
 	wantEqual(t, "what is destroyed", destroyedBy(f.Destroy(servicetest.ItemID(f.newest, 1))), servicetest.ItemID(f.newest, 1))
 }
 
+func TestAGuessedVersionWithTheDestroyedFilesIsNotGivenOut(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.rows[0].code, f.rows[0].title = "D", "合同"
+	f.amend()
+	f.Destroy(f.idOf("D"))
+	wantEqual(t, "the first record", wordsIn(f.restoredWhole(f.first), "A.txt=a", "B.txt=b"), "B.txt=b")
+}
+
+func TestAnItemIsSurelyTheSameInAndOutOfAContainer(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	d := newItemDesk(t, servicetest.NewCentre(t))
+	rec := d.Listed("table", amendedTable("J-1,招工,a.txt"))
+	for _, files := range []map[string]string{servicetest.Zipped(t, amendedTable("J-1,招收,a.txt")), amendedTable("J-1,招用,a.txt")} {
+		rec = d.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: rec.GetNumber()}, files)
+		d.ListItems(t)
+		if links := rec.GetContinues(); len(links) != 1 || links[0].GetGuessed() {
+			t.Errorf("the links of %s are %v; want a sure one", rec.GetNumber(), links)
+		}
+	}
+}
+
 func TestAnEarlierVersionHasTheTermThatOfficersHaveShortened(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

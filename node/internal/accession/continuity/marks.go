@@ -37,6 +37,7 @@ const (
 	sameContent
 	sameCodeAndPaths
 	sameCode
+	samePlace // in the fonds, only within one source
 )
 
 func (l likeness) isGuess() bool { return l >= sameContent }
@@ -79,10 +80,16 @@ func (m marker) of(it *item.Item) []mark {
 	if digests := ownDigests(it); digests != "" {
 		all = append(all, markOf(sameCodeAndFiles, code, content), markOf(sameContent, digests))
 	}
+	if unpacked, _ := filesOf(asUnpacked(it)); unpacked != content { // the next version may come as plain files
+		all = append(all, markOf(sameTitleAndFiles, it.Title, unpacked), markOf(sameCodeAndFiles, code, unpacked))
+	}
 	if m.source != "" {
 		key, _ := importplan.Identify(it)
 		tag := uint64(exclusion.TagOf(key))
 		all = append(all, mark{sameKey, tag}, mark{correctedKey, tag})
+	}
+	if place := importplan.PlaceInFonds(it.Code); m.source != "" && place != "" {
+		all = append(all, markOf(samePlace, m.source, place))
 	}
 	return all
 }
@@ -145,6 +152,18 @@ func filesOf(it *item.Item) (content, paths string) {
 	slices.Sort(sums)
 	slices.Sort(names)
 	return strings.Join(sums, "\n"), strings.Join(names, "\n")
+}
+
+// asUnpacked returns an item as if its files had come without their container.
+func asUnpacked(it *item.Item) *item.Item {
+	unpacked := *it
+	unpacked.Files = slices.Clone(it.Files)
+	for i, f := range it.Files {
+		if f.SHA256 != "" {
+			unpacked.Files[i].Container = ""
+		}
+	}
+	return &unpacked
 }
 
 // dropShared leaves each item of a record the marks that tell it from the others. Items that are the same in all keep that mark, and are
