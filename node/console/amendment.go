@@ -47,6 +47,8 @@ func (p submissionPage) HasGuesses() bool {
 		return false
 	}
 	return slices.ContainsFunc(p.Report.Items, func(check fournature.ItemResult) bool {
-		return slices.ContainsFunc(check.Findings, func(f fournature.Finding) bool { return f.Code == fournature.CodeItemGuessed })
+		return slices.ContainsFunc(check.Findings, func(f fournature.Finding) bool {
+			return f.Code == fournature.CodeItemGuessed || f.Code == fournature.CodeItemLacksFiles
+		})
 	})
 }

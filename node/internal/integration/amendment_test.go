@@ -104,7 +104,7 @@ func TestAmendmentIsComparedItemByItem(t *testing.T) {
 		{"a title", "table", amendedTable("A-1,甲,a.txt", "A-2,乙,b.txt"), amendedTable("A-2,丙,b.txt", "A-3,丁,d.txt"),
 			"left_out 甲 left_out:a.txt; changed 乙 题名:丙; added 丁 added:d.txt", []int{1}},
 		{"a code", "table", amendedTable("B-1,甲,a.txt"), amendedTable("B-7,甲,a.txt"), "changed 甲 档号:B-7", nil},
-		{"a page is missing", "table", amendedTable("C-1,甲,a.txt;b.txt"), amendedTable("C-1,甲,b.txt"),
+		{"a page is missing from an item without a code", "table", amendedTable(",甲,a.txt;b.txt"), amendedTable(",甲,b.txt"),
 			"files_left_out 甲 计算机文件名:b.txt left_out:a.txt", []int{1}},
 		{"another item with the same file name", "table", amendedTable("D-1,甲,a.txt"), files{"目录.csv": "档号,题名,文件名\nD-2,乙,a.txt\n", "a.txt": "别的"},
 			"left_out 甲 left_out:a.txt; added 乙 added:a.txt", []int{1}},

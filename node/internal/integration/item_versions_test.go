@@ -186,6 +186,20 @@ func TestGuessedLinkPassesOnRestrictionsAlone(t *testing.T) {
 	}
 }
 
+func TestALineThatLacksPagesIsAcceptedOnlyAsItsItem(t *testing.T) {
+	t.Parallel()
+	f := newUnitFolderOf(t, registry.BuildLevel, "a1|a2|a3", "b", "c")
+	f.addScan("A", "added", false)
+
+	f.row("A").page = "a1|a2"
+	id := f.submit()
+	f.wantFindings(id, fournature.CodeItemLacksFiles, f.idOf("A"))
+	wantErrors(t, []refusal{{"two items with one code", f.accept(id, false), rpc.ErrState}})
+
+	must(t, f.accept(id, true))
+	f.wantItems("A 章程 10 a1 a2 added", untouchedB, untouchedC)
+}
+
 func TestRestrictionsFindAnItemThatHasMoved(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

@@ -5,14 +5,15 @@ type ContinuedItem struct {
 	Record int
 	Path   string // of its first file
 	Item   string // ID of the registered item
-	Code   string // one of the three below
+	Code   string // one of those below
 }
 
 // The codes of the findings of item 1-8 about a [ContinuedItem].
 const (
-	CodeItemDestroyed = "item_destroyed" // a question: it would bring destroyed content back
-	CodeItemGuessed   = "item_guessed"   // it may be that item, or another
-	CodeItemKeeps     = "item_keeps"     // a label, term, correction or scan stays, although the line says otherwise
+	CodeItemDestroyed  = "item_destroyed"   // a question: it would bring destroyed content back
+	CodeItemGuessed    = "item_guessed"     // it may be that item, or another
+	CodeItemLacksFiles = "item_lacks_files" // it has the code of that item, but not all its files
+	CodeItemKeeps      = "item_keeps"       // a label, term, correction or scan stays, although the line says otherwise
 )
 
 func (in *inspection) noteContinued() {

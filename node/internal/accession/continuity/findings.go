@@ -11,7 +11,6 @@ import (
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/text/typed"
 )
 
 // Findings returns what an officer has to know of a continuation before she accepts it, the destroyed items first.
@@ -31,7 +30,10 @@ func (c *Continuation) Findings(record int) []fournature.ContinuedItem {
 				destroyed = append(destroyed, finding(p, fournature.CodeItemDestroyed))
 			}
 		}
-		if pairs[0].Unsure {
+		switch {
+		case pairs[0].Unsure && pairs[0].Lacking:
+			others = append(others, finding(pairs[0], fournature.CodeItemLacksFiles))
+		case pairs[0].Unsure:
 			others = append(others, finding(pairs[0], fournature.CodeItemGuessed))
 		}
 		if _, conflict := pairs[0].KeptScans(stated); conflict || len(Overruled(stated, described, pairs[0])) > 0 {
@@ -42,16 +44,13 @@ func (c *Continuation) Findings(record int) []fournature.ContinuedItem {
 }
 
 // Doubled returns an item that would stay in force beside a line with its code, only because nobody has confirmed that the two are one.
-func (c *Continuation) Doubled() (_ item.ID, found bool) {
+func (c *Continuation) Doubled() (_ Pair, found bool) {
 	for _, p := range c.Pairs {
-		if !p.Unsure || p.Replaces {
-			continue
-		}
-		if code := c.Lines[p.Line-1].Code; code != "" && typed.CodeKey(code) == typed.CodeKey(p.Current.Item.Code) {
-			return p.ID(), true
+		if p.Unsure && !p.Replaces && p.hasCodeOf(c.Lines[p.Line-1]) {
+			return p, true
 		}
 	}
-	return item.ID{}, false
+	return Pair{}, false
 }
 
 // Overruled returns the elements that a line has changed since its source's last word, and that stay as they were.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dengbei/registry/item"
+	"dengbei/registry/text/typed"
 )
 
 // Pair is a line with an item that it continues.
@@ -15,6 +16,7 @@ type Pair struct {
 	Guessed  bool // only restrictions pass on
 	Replaces bool // the earlier item leaves the holdings
 	Unsure   bool // an officer may say that the guess is right
+	Lacking  bool // the line has the item's code, but not all its files
 
 	moved bool // into a remainder, with all its scans
 }
@@ -27,7 +29,7 @@ func match(m marker, lines []*item.Item, earlier []*Earlier, confirmed bool, res
 	for i, line := range lines {
 		first := len(pairs)
 		if b := best[i]; b.Earlier != nil {
-			pairs = append(pairs, pairOf(b.Earlier, i+1, line, b.kind.isGuess() && !confirmed))
+			pairs = append(pairs, pairOf(b.Earlier, i+1, line, b.kind.isGuess() && !confirmed, confirmed))
 		}
 
 		// A page that moves to another item takes its restrictions along.
@@ -42,8 +44,9 @@ func match(m marker, lines []*item.Item, earlier []*Earlier, confirmed bool, res
 	return pairs
 }
 
-// pairOf lets an item in force stay there if the line would drop one of its pages.
-func pairOf(e *Earlier, ordinal int, line *item.Item, guessed bool) Pair {
+// pairOf lets an item in force stay there if the line would drop one of its pages. Two items cannot stay under one code, so there an
+// officer has to confirm that the pages go.
+func pairOf(e *Earlier, ordinal int, line *item.Item, guessed, confirmed bool) Pair {
 	p := Pair{Earlier: e, Line: ordinal, Best: true, Guessed: guessed, Unsure: guessed, Replaces: true}
 	if e.Current == nil || !e.staysInForce() {
 		return p
@@ -52,12 +55,19 @@ func pairOf(e *Earlier, ordinal int, line *item.Item, guessed bool) Pair {
 	needed, _ := e.Current.Beside(line.Files)
 	isPresent := func(f item.File) bool { return slices.Contains(e.Current.Description.Files, f) }
 	if slices.ContainsFunc(LeftOutFiles(e.Current.SourceFiles(), line.Files), isPresent) {
-		p.Guessed, p.Replaces, p.Unsure = true, false, false
+		p.Lacking = p.hasCodeOf(line)
+		if !p.Lacking || !confirmed {
+			p.Guessed, p.Replaces, p.Unsure = true, false, p.Lacking
+		}
 	}
 	if guessed && (len(needed) > 0 || e.Current.Unread != nil) {
 		p.Replaces = false
 	}
 	return p
+}
+
+func (p Pair) hasCodeOf(line *item.Item) bool {
+	return line.Code != "" && typed.CodeKey(line.Code) == typed.CodeKey(p.Current.Item.Code)
 }
 
 type likeItem struct {
@@ -81,19 +91,20 @@ func bestMatches(m marker, lines []*item.Item, earlier []*Earlier) []likeItem {
 	dropShared(marks)
 
 	best, taken := make([]likeItem, len(lines)), map[*Earlier]bool{}
-	for kind := sameInAll; kind <= sameCode; kind++ {
+	for kind := sameInAll; kind <= samePlace; kind++ {
 		for i := range lines {
-			at := slices.IndexFunc(marks[i], func(x mark) bool { return x.Kind == kind })
-			if at < 0 || best[i].Earlier != nil {
-				continue
-			}
+			for _, x := range marks[i] {
+				if x.Kind != kind || best[i].Earlier != nil {
+					continue
+				}
 
-			free := byMark[marks[i][at]]
-			for len(free) > 0 && taken[free[0]] {
-				free = free[1:]
-			}
-			if byMark[marks[i][at]] = free; len(free) > 0 {
-				best[i], taken[free[0]] = likeItem{free[0], kind}, true
+				free := byMark[x]
+				for len(free) > 0 && taken[free[0]] {
+					free = free[1:]
+				}
+				if byMark[x] = free; len(free) > 0 {
+					best[i], taken[free[0]] = likeItem{free[0], kind}, true
+				}
 			}
 		}
 	}

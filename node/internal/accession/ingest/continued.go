@@ -53,7 +53,7 @@ func (d *Pipeline) checkReturning(ctx context.Context, a *acceptance) error {
 	return nil
 }
 
-// checkGuesses refuses to leave a guess unanswered if that would give a code two items, of which the new one lacks staff's pages.
+// checkGuesses refuses to leave a guess unanswered if that would give a code two items, of which the new one lacks pages.
 func (d *Pipeline) checkGuesses(id digest.Digest, sub *intake.Submission, t Terms) error {
 	if d.continuity == nil || t.SameItems {
 		return nil
@@ -69,8 +69,11 @@ func (d *Pipeline) checkGuesses(id digest.Digest, sub *intake.Submission, t Term
 		if err != nil {
 			return err
 		}
-		if doubled, found := c.Doubled(); found {
-			return message.New("decision.guess_unanswered", "item", doubled.String()).Wrap(rpc.ErrState)
+		switch doubled, found := c.Doubled(); {
+		case found && doubled.Lacking:
+			return message.New("decision.files_lacking", "item", doubled.ID().String()).Wrap(rpc.ErrState)
+		case found:
+			return message.New("decision.guess_unanswered", "item", doubled.ID().String()).Wrap(rpc.ErrState)
 		}
 	}
 	return nil
