@@ -81,13 +81,18 @@ func (w *world) checkConfirmed() {
 	}
 	for _, r := range filter(w.records, func(r *record) bool { return r.purged && !w.hasPaper(purgeCommand, r.number) }) {
 		out := r.centre.registrar.do(purgeCommand, r.number)
-		state := decode[struct{ State string }](out).State
-		expect(state == "done" || state == "open" && r.centre.hasLostFiles, "a purge finishes", "%s", out)
+		report := decode[struct {
+			State  string
+			Places []openPlace `json:"open_places"`
+		}](out)
+		r.centre.eraseNamed(report.Places)
+		expect(report.State == "done" || report.State == "open" && r.centre.hasLostFiles, "a purge finishes", "%s", out)
 		w.keepPaper(purgeCommand, r.number, r)
 	}
 	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return a.done && !w.hasPaper(destructionCommand, a.id) }) {
 		orders := a.orders()
 		for _, order := range orders {
+			a.place().eraseNamed(order.Others)
 			for _, c := range order.Copies {
 				obeyed := c.DeletedAt != "" || c.Incomplete && a.place().hasLostFiles
 				expect(obeyed || c.Away && slices.Contains(w.retired, c.Centre), "every centre confirms a destruction", "%s: %+v", a.id, order)

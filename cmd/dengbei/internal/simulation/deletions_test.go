@@ -77,6 +77,10 @@ func (w *world) release(a *appraisal) {
 	registrar, waited := a.records[0].centre.registrar, today().Sub(a.approved)
 	waits := waited < disposalWait+time.Hour || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.onHold() || r.blocked) })
 	w.giveUpAll(a.place())
+	for _, r := range filter(a.records, w.stable) {
+		w.expectFound(r)
+	}
+
 	w.eventually(func() {
 		w.agreeToRequests()
 		_, err := registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
@@ -152,6 +156,9 @@ func (w *world) canPurge(r *record) bool {
 
 func (w *world) approvePurge(r *record) {
 	w.giveUpAll(r.centre)
+	if !w.mayExpire(r) {
+		w.expectFound(r)
+	}
 
 	// The accounts have no full names, so a deputy whom the blocking machine did not know may be the registrar herself.
 	if c := r.centre; r.blocked && c.hasDeputy() && !slices.Contains(c.deputyKnownOn, r.blockedOn) {

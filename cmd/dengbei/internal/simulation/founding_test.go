@@ -27,10 +27,11 @@ func ownLoopback() string {
 
 // spec describes the centre with an index in model.centres.
 func (w *world) spec(index int, code string) network.Spec {
+	must(os.MkdirAll(w.temporaryFolder(code), 0o700))
 	return network.Spec{
 		Code: code, Voter: index < w.layout.voters, Majority: true, Bare: true, Host: ownLoopback(),
 		Longitude: positions[code].longitude, Latitude: positions[code].latitude,
-		Env: []string{fmt.Sprint(envSlot, "=", index+1), "GOMAXPROCS=1", "GOGC=300"},
+		Env: []string{fmt.Sprint(envSlot, "=", index+1), "GOMAXPROCS=1", "GOGC=300", "TMPDIR=" + w.temporaryFolder(code)},
 		More: "accounts: {idle: 2h, session: 24h, password_age: 8760h}\n" +
 			fmt.Sprintf("proxy: %q\n", w.router.proxyFor(code)) +
 			fmt.Sprintf("carriers: {folders: [%q]}\n", filepath.Join(w.dir, "media")) +
@@ -76,6 +77,7 @@ func (w *world) startNodes() {
 		must(os.Mkdir(filepath.Join(w.dir, name), 0o700))
 	}
 	w.bucket, w.packs = newBucketServer(filepath.Join(w.dir, "volumes")), map[string][]string{}
+	w.decoder = network.NewDecoder(w.ctx, filepath.Join(w.dir, "office"))
 
 	var specs []network.Spec
 	for i, code := range w.layout.codes {

@@ -58,6 +58,7 @@ func (w *world) addRows(c *centre) *importSource {
 		for i := range count {
 			x, mark := like, w.mark()
 			x.file = &file{name: fmt.Sprintf("%s-2005-%04d.txt", x.fonds, i+1), mark: mark, content: "正文 " + mark + "\n", expired: x.term != "永久"}
+			x.titleMark = w.mark()
 			writeFile(filepath.Join(s.dir, "scans", x.name), x.content)
 			s.rows = append(s.rows, &x)
 		}
@@ -135,7 +136,7 @@ type importStatus struct {
 func (w *world) startImport(s *importSource) {
 	catalogue, text := filepath.Join(s.dir, "目录.csv"), "档号,全宗号,题名,年度,保管期限,责任者,日期\n"
 	for _, x := range s.rows {
-		text += fmt.Sprintf("%s,%s,%s%s,2005,%s,某局,20050301\n", x.code(), x.fonds, x.title, x.remark, x.term)
+		text += fmt.Sprintf("%s,%s,%s %s%s,2005,%s,某局,20050301\n", x.code(), x.fonds, x.title, x.titleMark, x.remark, x.term)
 	}
 	writeFile(catalogue, text)
 

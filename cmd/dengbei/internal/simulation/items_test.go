@@ -51,7 +51,7 @@ func (c *centre) listItems() map[string][]listedItem {
 
 func (r *record) titleOf(f *file) string {
 	if len(f.corrections) == 0 {
-		return r.title
+		return r.title + " " + f.titleMark
 	}
 	return r.title + " " + f.corrections[len(f.corrections)-1]
 }

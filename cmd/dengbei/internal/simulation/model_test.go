@@ -158,6 +158,7 @@ func (u *unit) active() bool { return !u.ended }
 type file struct {
 	name, content string
 	mark          string // a word that only this content has
+	titleMark     string // one that only the item's title has; a version has none
 	expired       bool   // its retention term has ended
 	opened        bool
 	replaced      bool     // by an item of an amendment

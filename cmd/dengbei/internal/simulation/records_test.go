@@ -30,7 +30,7 @@ func (w *world) newRecord(u *unit) (r *record, dir string) {
 	catalogue := "档号,题名,年度,保管期限,责任者,日期\n"
 	for i := range 1 + w.random.IntN(3) {
 		code := fmt.Sprintf("J001-%s-%04d", filepath.Base(dir), i+1)
-		f, term := &file{name: code + ".txt", mark: w.mark(), expired: !w.oneIn(3)}, "永久"
+		f, term := &file{name: code + ".txt", mark: w.mark(), titleMark: w.mark(), expired: !w.oneIn(3)}, "永久"
 		if f.expired {
 			term = "10年"
 		}
@@ -40,7 +40,7 @@ func (w *world) newRecord(u *unit) (r *record, dir string) {
 			}
 		}
 		f.content = "正文 " + f.mark + "\n"
-		catalogue += fmt.Sprintf("%s,%s,2005,%s,某局,20050301\n", code, r.title, term)
+		catalogue += fmt.Sprintf("%s,%s,2005,%s,某局,20050301\n", code, r.titleOf(f), term)
 		r.files = append(r.files, f)
 	}
 	writeFile(filepath.Join(dir, "目录.csv"), catalogue)

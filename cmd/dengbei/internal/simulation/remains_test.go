@@ -5,6 +5,8 @@ package simulation
 import (
 	"slices"
 	"strings"
+
+	"dengbei/node/nodepb"
 )
 
 // gone returns the destroyed content and the purged titles that no kept record has too, each with the records that had it.
@@ -16,7 +18,7 @@ func (m *model) gone() map[string][]*record {
 			gone[r.title] = []*record{r}
 		}
 		for _, f := range r.files {
-			for _, title := range f.corrections {
+			for _, title := range f.titleMarks() {
 				if r.purged {
 					gone[title] = []*record{r}
 				}
@@ -34,6 +36,63 @@ func (m *model) gone() map[string][]*record {
 	return gone
 }
 
+func (f *file) titleMarks() []string {
+	return except(append([]string{f.titleMark}, f.corrections...), "")
+}
+
+// expectFound wants the words of a record on its owner's disks before a deletion, or the search afterwards would prove nothing.
+func (w *world) expectFound(r *record) {
+	if !r.kept() || r.lost || r.purged {
+		return
+	}
+
+	w.eventually(func() {
+		found := w.marksAt(r.centre)
+		for _, f := range filter(r.files, func(f *file) bool { return !f.destroyed }) {
+			for _, mark := range except([]string{f.mark, f.titleMark}, "") {
+				expect(found[mark] != nil, "the search finds what is kept", "%s of %s", mark, r.number)
+			}
+		}
+	})
+}
+
+// checkDestroyedTitles allows the title of a destroyed item only in the stores that its certificate says a disposal leaves. The packs
+// have it in the catalogue of a record that is kept.
+func (w *world) checkDestroyedTitles(c *centre, found map[string][]string) {
+	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return a.done && w.hasPaper(destructionCommand, a.id) && a.place().up() }) {
+		left := a.storesLeft()
+		for _, r := range filter(a.records, func(r *record) bool { return !r.purged && !r.reverted && !r.centre.hasLostFiles }) {
+			isAllowed := func(path string) bool {
+				isInStore := func(store string) bool { return strings.HasPrefix(path, c.Config.DataDir+"/"+store) }
+				return isPack(path) && r.kept() || slices.ContainsFunc(left, isInStore)
+			}
+			for _, f := range filter(r.files, func(f *file) bool { return f.destroyed }) {
+				for _, mark := range f.titleMarks() {
+					others := filter(found[mark], func(path string) bool { return !isAllowed(path) })
+					expect(len(others) == 0, "a destroyed title is only where its certificate says", "%s of %s is in %v", mark, r.number, others)
+				}
+			}
+		}
+	}
+}
+
+// storesLeft returns the paths of the stores that a certificate of destruction lists as left alone.
+func (a *appraisal) storesLeft() (paths []string) {
+	registrar := a.place().registrar
+	registrar.do("disposal show", a.id) // which signs her in
+	shown, err := registrar.connect().Disposals.Show(registrar.w.ctx, &nodepb.ShowDisposalRequest{Id: a.id})
+	must(err)
+
+	for _, release := range shown.GetReleases() {
+		for _, search := range release.GetSearches() {
+			for _, place := range filter(search.GetPlaces(), func(p *nodepb.SearchedPlace) bool { return p.GetOutcome() == "stays" }) {
+				paths = append(paths, place.GetName())
+			}
+		}
+	}
+	return paths
+}
+
 // checkDeleted searches the disks of the running centres.
 func (w *world) checkDeleted() {
 	gone, keptOut := w.gone(), w.keptOut()
@@ -42,7 +101,9 @@ func (w *world) checkDeleted() {
 	}
 
 	for _, c := range w.running() {
-		for mark, paths := range w.marksAt(c) {
+		found := w.marksAt(c)
+		w.checkDestroyedTitles(c, found)
+		for mark, paths := range found {
 			named := func(r *record) bool {
 				return r.reverted && (!r.centre.up() || slices.Contains(w.unconfirmed(r), c.status().GetServerId()))
 			}
@@ -102,7 +163,10 @@ type deletionOrder struct {
 	Repository string
 	Copies     []confirmation
 	Carriers   []string
+	Others     []openPlace `json:"other_copies"`
 }
+
+type openPlace struct{ Kind, Subject string }
 
 func (a *appraisal) orders() []deletionOrder {
 	return decode[struct{ Releases []deletionOrder }](a.place().registrar.do("disposal show", a.id)).Releases

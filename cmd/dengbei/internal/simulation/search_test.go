@@ -34,8 +34,27 @@ func filesBelow(dir string) iter.Seq2[string, int64] {
 	}
 }
 
+// marksAt is [world.marksIn] for a centre's data directory, volumes and temporary folder, with each store decoded.
 func (w *world) marksAt(c *centre) map[string][]string {
-	return w.marksIn(c.Config.DataDir, w.volumesOf(c))
+	for _, other := range w.centres {
+		must(w.decoder.AddKeys(other.Centre))
+	}
+	return w.search(w.decodedMarks, c.Config.DataDir, w.volumesOf(c), w.temporaryFolder(c.Code))
+}
+
+func (w *world) temporaryFolder(code string) string { return filepath.Join(w.dir, "tmp", code) }
+
+func (w *world) decodedMarks(path string) (marks []string) {
+	err := w.decoder.File(path, func(content []byte) { marks = append(marks, marksOf(content)...) })
+	if _, gone := os.Stat(path); gone == nil { // a node may have removed it
+		expect(err == nil, "each store can be decoded", "%s: %v", path, err)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(marks)))
+}
+
+func plainMarks(path string) []string {
+	content, _ := os.ReadFile(path) // a node may have removed it
+	return marksOf(content)
 }
 
 // storesOf returns the directories that have a centre's repositories.
@@ -65,7 +84,9 @@ func isPack(path string) bool {
 }
 
 // marksIn returns the files that have each mark: as plain bytes, or in a pack, whether or not an index names that.
-func (w *world) marksIn(dirs ...string) map[string][]string {
+func (w *world) marksIn(dirs ...string) map[string][]string { return w.search(plainMarks, dirs...) }
+
+func (w *world) search(marksInFile func(path string) []string, dirs ...string) map[string][]string {
 	found := map[string][]string{}
 	for _, dir := range dirs {
 		for path := range filesBelow(dir) {
@@ -75,8 +96,7 @@ func (w *world) marksIn(dirs ...string) map[string][]string {
 			case isPack(path):
 				marks = w.marksInPack(path)
 			default:
-				content, _ := os.ReadFile(path) // a node may have removed it
-				marks = marksOf(content)
+				marks = marksInFile(path)
 			}
 			for _, mark := range marks {
 				found[mark] = append(found[mark], path)

@@ -43,7 +43,7 @@ type event struct {
 func events() []event {
 	return slices.Concat(recordEvents(), deletionEvents(), institutionEvents(), machineEvents(), timeEvents(),
 		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents(), fileEvents(), importEvents(), itemEvents(), guardEvents(),
-		witnessEvents(), agreementEvents(), volumeEvents(), dateEvents())
+		witnessEvents(), agreementEvents(), volumeEvents(), dateEvents(), turnedDownEvents())
 }
 
 func eventNamed(name string) (event, bool) {
@@ -166,6 +166,7 @@ func TestRareEvents(t *testing.T) {
 		"faults":  "hung-leader read-only-volume:1 partition:1 lose-two:3 move-and-invite",
 		"remains": "submit:5 sign-transfer accept-transfer open verify offline-set silence:4 purge",
 
+		"turned down":          "@330282v,330000 return refuse purge return:1 return:2 refuse:1 appraise months months:1 destroy",
 		"one centre":           "@330282v,small import correct import:1 import:2 answer-import import-again delete-caches lose-centre",
 		"only voter":           "@330282v,330000,guard submit submit:1 purge submit-excluded lose-uncopied submit-again lose-file",
 		"break-in":             "@330000v,330282,guard submit secrecy-question secrecy-question:1 revert give-up submit-again",

@@ -33,6 +33,7 @@ type world struct {
 	disk   *faultyDisk         // while one is mounted
 	packs  map[string][]string // the marks in each pack that was searched
 
+	decoder     *network.Decoder
 	connections map[*person]connection
 	keys        map[string]repository.MasterKey // by repository
 
