@@ -56,15 +56,13 @@ func (w *world) expectFound(r *record) {
 	})
 }
 
-// checkDestroyedTitles allows the title of a destroyed item only in the stores that its certificate says a disposal leaves. The packs
-// have it in the catalogue of a record that is kept.
+// checkDestroyedTitles allows the title of a destroyed item only in the places that its certificate says a disposal leaves.
 func (w *world) checkDestroyedTitles(c *centre, found map[string][]string) {
 	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return a.done && w.hasPaper(destructionCommand, a.id) && a.place().up() }) {
-		left := a.storesLeft()
+		left := a.placesLeft()
 		for _, r := range filter(a.records, func(r *record) bool { return !r.purged && !r.reverted && !r.centre.hasLostFiles }) {
 			isAllowed := func(path string) bool {
-				isInStore := func(store string) bool { return strings.HasPrefix(path, c.Config.DataDir+"/"+store) }
-				return isPack(path) && r.kept() || slices.ContainsFunc(left, isInStore)
+				return slices.ContainsFunc(left, func(place string) bool { return c.placeHas(place, path, r) })
 			}
 			for _, f := range filter(r.files, func(f *file) bool { return f.destroyed }) {
 				for _, mark := range f.titleMarks() {
@@ -76,8 +74,20 @@ func (w *world) checkDestroyedTitles(c *centre, found map[string][]string) {
 	}
 }
 
-// storesLeft returns the paths of the stores that a certificate of destruction lists as left alone.
-func (a *appraisal) storesLeft() (paths []string) {
+// placeHas reports whether a file belongs to a store, or to one of the two parts of stores that a certificate names for a record.
+func (c *centre) placeHas(place, path string, r *record) bool {
+	isIn := func(store string) bool { return strings.HasPrefix(path, c.Config.DataDir+"/"+store) }
+	switch place {
+	case "descriptions":
+		return isIn("quarantine/") && strings.HasSuffix(path, ".json")
+	case "entries":
+		return r.kept() && (isPack(path) || isIn("items/"))
+	}
+	return isIn(place)
+}
+
+// placesLeft returns those that a certificate of destruction lists as left alone.
+func (a *appraisal) placesLeft() (names []string) {
 	registrar := a.place().registrar
 	registrar.do("disposal show", a.id) // which signs her in
 	shown, err := registrar.connect().Disposals.Show(registrar.w.ctx, &nodepb.ShowDisposalRequest{Id: a.id})
@@ -86,11 +96,11 @@ func (a *appraisal) storesLeft() (paths []string) {
 	for _, release := range shown.GetReleases() {
 		for _, search := range release.GetSearches() {
 			for _, place := range filter(search.GetPlaces(), func(p *nodepb.SearchedPlace) bool { return p.GetOutcome() == "stays" }) {
-				paths = append(paths, place.GetName())
+				names = append(names, place.GetName())
 			}
 		}
 	}
-	return paths
+	return names
 }
 
 // checkDeleted searches the disks of the running centres.
