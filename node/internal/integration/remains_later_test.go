@@ -216,6 +216,9 @@ func TestANewServerNamesTheOldOneThatHadRemains(t *testing.T) {
 				wantSearches = 2
 				c.wantLine(c.report(), "former", c.ServerID)
 			}
+			if strings.Contains(c.report(), "请销毁其磁盘") != hadRemains {
+				t.Errorf("the old server is among what people must destroy: %t", !hadRemains)
+			}
 			if v.GetState() != "done" || len(v.GetSearches()) != wantSearches || v.GetSearches()[0].String() != first {
 				t.Errorf("the purge is %v; want it done, with %d searches", v, wantSearches)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/client/handover"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
@@ -68,6 +69,9 @@ func (r *report) ListedMedia() page.Media {
 
 // Searches returns those of the owner's data directory.
 func (r *report) Searches() page.Searches { return handover.Searches(r.Purge.GetSearches()) }
+
+// FormerServers returns the owner's earlier machines that may have remains.
+func (r *report) FormerServers() []string { return remains.FormerServers(r.Purge.GetSearches()) }
 
 // Exports lists the registry snapshots that centres have exported.
 func (r *report) Exports() (all []string) {

@@ -83,14 +83,20 @@ func (h *history) servers() (all []string) {
 		add(search.GetCentre())
 	}
 
-	for _, search := range h.searches {
+	left := FormerServers(h.searches)
+	return slices.DeleteFunc(all, func(server string) bool { return slices.Contains(left, server) })
+}
+
+// FormerServers returns the IDs of those that have left with remains or without a search. People must destroy their disks.
+func FormerServers(searches []*nodepb.PlaceSearch) (ids []string) {
+	for _, search := range searches {
 		for _, p := range search.GetPlaces() {
 			if p.GetOutcome() == former {
-				all = slices.DeleteFunc(all, func(server string) bool { return server == p.GetName() })
+				ids = append(ids, p.GetName())
 			}
 		}
 	}
-	return all
+	return ids
 }
 
 // unfinished returns the servers that have not searched yet, or still have something.
