@@ -19,7 +19,7 @@ func (s Store) pruneDamaged(ctx context.Context, paths []string, p *Plan) error 
 		return err
 	}
 	p.Surplus = nil
-	if len(paths) > 0 && len(p.Moves) == 0 && !t.incomplete {
+	if len(paths) > 0 && len(p.Moves) == 0 && !t.incomplete && !s.Again {
 		return nil // the paths are not here
 	}
 
@@ -163,23 +163,24 @@ func (t *trace) wasRemoved(pack chunkstore.Name) bool {
 	return !t.present[pack] && !t.Stays(pack) && !t.Lost[pack]
 }
 
-// stalePacks returns the removed packs that an index names, if other packs have all that is kept of them. After a loss there are none:
-// their entries may still tell what a file that turns up belongs to. It must be called before any pack is written.
+// stalePacks returns the removed packs that an index names, if other packs have all that is kept of them. After a loss these are only
+// released ones: the other entries may still tell what a file that turns up belongs to. It must be called before any pack is written.
 func (t *trace) stalePacks() map[chunkstore.Name]bool {
-	stale := map[chunkstore.Name]bool{}
-	if len(t.Lost) > 0 || t.Partial {
-		return stale
-	}
+	stale, lossless := map[chunkstore.Name]bool{}, len(t.Lost) == 0 && !t.Partial
 
 	var entries []repository.Location
 	for l := range t.repo.Blobs() {
-		if t.wasRemoved(l.Pack) {
+		if t.wasRemoved(l.Pack) && (lossless || t.Released[l.Pack]) {
 			entries, stale[l.Pack] = append(entries, l), true
 		}
 	}
 	present := func(l repository.Location) bool { return t.present[l.Pack] }
 	for _, l := range entries {
-		if t.keeps(l.Blob) && !slices.ContainsFunc(t.repo.Locate(l.Blob.Type, l.Blob.ID), present) {
+		wanted := t.keeps(l.Blob)
+		if t.Released[l.Pack] { // what nothing refers to went with it on purpose
+			wanted = t.useOf(l.Blob)&needed != 0
+		}
+		if wanted && !slices.ContainsFunc(t.repo.Locate(l.Blob.Type, l.Blob.ID), present) {
 			delete(stale, l.Pack)
 		}
 	}

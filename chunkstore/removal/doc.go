@@ -9,5 +9,5 @@
 //
 // Where files are lost, what cannot be traced to a snapshot may be all that is left of one, and stays. Only what was traced to the paths
 // goes then, and [Plan.Untraced] says if that may not be all. A lost directory may name some of that too, so ask [Hidden] first.
-// [Salvage] takes what is missing from packs that a rewrite has replaced.
+// [Salvage] takes what is missing from packs that a rewrite has replaced, and [Remains] says whether files that came later need another.
 package removal

@@ -34,6 +34,10 @@ type Store struct {
 	// Destroyed reports whether a path was destroyed while a snapshot that has it could not be rewritten. [Salvage] brings nothing of it
 	// back. It may be nil.
 	Destroyed func(path string) (bool, error)
+	// Released has files that earlier plans have taken away. It matters only beside a loss, where a missing pack may be on its way back.
+	Released map[chunkstore.Name]bool
+	// Again says that the paths were taken out before. What no snapshot needs then goes even if none has the paths: it may be theirs.
+	Again bool
 }
 
 // Move is a snapshot of which something was taken out.
@@ -91,7 +95,7 @@ func (s Store) plan(ctx context.Context, paths []string) (*Plan, error) {
 		return nil, err
 	}
 	damaged := gap || s.Partial || len(s.Lost) > 0
-	if len(paths) > 0 && len(p.Moves) == 0 && !damaged {
+	if len(paths) > 0 && len(p.Moves) == 0 && !damaged && !s.Again {
 		return p, nil
 	}
 
