@@ -1,7 +1,9 @@
 package node
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -223,5 +225,33 @@ func TestHolderKeepsOneDocumentAheadOfItsOrder(t *testing.T) {
 	fixture.Must(t, errors.Join(send(holder, "330000", first), send(holder, "330000", second), send(holder, "330000", second)))
 	if has(first) || !has(second) {
 		t.Errorf("the holder has the first: %v, the second: %v; want only the second", has(first), has(second))
+	}
+}
+
+func TestLongDocumentIsHandedOffInParts(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	w.Expired(t, "stays")
+	holder := w.addHolder(t, "330100", 0)
+	w.fetch(t)
+	files, _ := w.onDisk(t, fixture.Owned)
+	doc, _, err := manifest.Next(w.RegisteredFiles(t, w.Sound(t)), fixture.Owned, "", nil, files[:1])
+	fixture.Must(t, err)
+
+	doc.Released = nil
+	for i := range 70_000 {
+		doc.Released = append(doc.Released, fmt.Sprintf("data/%064x", i))
+	}
+	text, err := doc.Encode()
+	if err != nil || len(text) <= rpc.MaxMessageBytes {
+		t.Fatalf("the document has %d bytes, %v; want more than fit into a call", len(text), err)
+	}
+
+	fixture.Must(t, orderhandoff.Send(t.Context(), w.dial, []string{holder.serverID}, text))
+	if kept, err := holder.docs.Get(fixture.Owned, digest.Of(text)); err != nil || !bytes.Equal(kept, text) {
+		t.Errorf("the holder has %d bytes, %v; want the document", len(kept), err)
+	}
+	if _, err := holder.base.Holdings.Handoff.Join("330000", 1<<20, []byte("rest")); !errors.Is(err, rpc.ErrInvalid) {
+		t.Errorf("a part without its beginning: %v", err)
 	}
 }

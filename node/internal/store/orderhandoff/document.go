@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
@@ -19,13 +18,8 @@ import (
 	"dengbei/replication/manifest"
 )
 
-// sendTimeout bounds the call to one holder, because registration is paused meanwhile.
+// sendTimeout bounds each call to a holder, because registration is paused meanwhile.
 const sendTimeout = 10 * time.Second
-
-// Fits reports whether a document fits into a call.
-func Fits(document []byte) bool {
-	return proto.Size(&nodepb.KeepDocumentRequest{Document: document}) <= rpc.MaxMessageBytes
-}
 
 // Dialer reaches another centre.
 type Dialer func(serverID string) (grpc.ClientConnInterface, error)
@@ -48,10 +42,17 @@ func sendTo(ctx context.Context, dial Dialer, serverID string, document []byte) 
 	if err != nil {
 		return err
 	}
+	offset, err := SendBeginning(ctx, conn, document)
+	if err != nil {
+		return err
+	}
+	return call(ctx, conn, &nodepb.KeepDocumentRequest{Document: document[offset:], Offset: uint64(offset)})
+}
 
+func call(ctx context.Context, conn grpc.ClientConnInterface, req *nodepb.KeepDocumentRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	_, err = nodepb.NewOrderDocumentsClient(conn).Keep(ctx, &nodepb.KeepDocumentRequest{Document: document})
+	_, err := nodepb.NewOrderDocumentsClient(conn).Keep(ctx, req)
 	return err
 }
 
@@ -63,7 +64,16 @@ type Server struct {
 
 // Keep implements [nodepb.OrderDocumentsServer].
 func (s Server) Keep(ctx context.Context, req *nodepb.KeepDocumentRequest) (*nodepb.KeepDocumentReply, error) {
-	return &nodepb.KeepDocumentReply{}, s.keep(ctx, req.GetDocument())
+	centre := rpc.CallerOf(ctx).Subject.Code
+	text, err := s.Join(centre, req.GetOffset(), req.GetDocument())
+	if err != nil {
+		return nil, err
+	}
+	if req.GetMore() {
+		s.keepBeginning(centre, text)
+		return &nodepb.KeepDocumentReply{}, nil
+	}
+	return &nodepb.KeepDocumentReply{}, s.keep(ctx, text)
 }
 
 // keep durably stores the document of an order that the caller is about to register. Replication then finds it here.

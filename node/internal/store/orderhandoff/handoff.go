@@ -23,4 +23,7 @@ type Service struct {
 
 	mu   sync.Mutex               // guards last; held while a document is stored
 	last map[string]digest.Digest // by repository, the newest document that came before its order
+
+	joining    sync.Mutex            // guards beginnings, for an instant
+	beginnings map[string]*beginning // by the centre that sends it
 }

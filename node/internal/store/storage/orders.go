@@ -87,7 +87,7 @@ func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) err
 	if errSend := orderhandoff.Send(ctx, s.holdings.Conn, centres.Likely, document); errSend != nil {
 		s.log.Warn("no holder has taken the document of an order in advance", "repository", r.GetId(), "err", errSend)
 
-		able, err := s.ableToKeep(r, centres.Likely, document)
+		able, err := s.ableToKeep(r, centres.Likely)
 		if err != nil {
 			return err
 		}
@@ -98,8 +98,8 @@ func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) err
 	return s.holdings.Handoff.Sign(c)
 }
 
-// ableToKeep returns the codes of those of some members that an order waits for: they get what is new, and could take its document.
-func (s *Service) ableToKeep(r *registrypb.Repository, serverIDs []string, document []byte) (codes []string, _ error) {
+// ableToKeep returns the codes of those of some members that an order waits for: they get what is new.
+func (s *Service) ableToKeep(r *registrypb.Repository, serverIDs []string) (codes []string, _ error) {
 	holders, err := s.Behind(r, math.MaxUint64)
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (s *Service) ableToKeep(r *registrypb.Repository, serverIDs []string, docum
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(holders, m.GetCode()) && orderhandoff.Fits(document) {
+		if slices.Contains(holders, m.GetCode()) {
 			codes = append(codes, m.GetCode())
 		}
 	}
@@ -163,9 +163,15 @@ func (s *Service) askCountersignature(ctx context.Context, serverID string, req 
 	if err != nil {
 		return nil, err
 	}
+	offset, err := orderhandoff.SendBeginning(ctx, conn, req.GetDocument())
+	if err != nil {
+		return nil, err
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, countersignTimeout)
 	defer cancel()
-	return nodepb.NewOrdersClient(conn).Countersign(ctx, req)
+	rest := &nodepb.CountersignRequest{Order: req.GetOrder(), Document: req.GetDocument()[offset:], Offset: uint64(offset)}
+	return nodepb.NewOrdersClient(conn).Countersign(ctx, rest)
 }
 
 // Has reports whether the repository's registered set has a file.
@@ -220,7 +226,11 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 	}
 	c.Terms.AgreedBy = "" // that is not for the caller to say
 	if person {
-		if c.Terms.AgreedBy, err = s.agreedBy(c, req.GetDocument()); err != nil {
+		document, err := s.holdings.Handoff.Join(c.GetAuthority(), req.GetOffset(), req.GetDocument())
+		if err != nil {
+			return nil, err
+		}
+		if c.Terms.AgreedBy, err = s.agreedBy(c, document); err != nil {
 			return nil, err
 		} else if c.GetTerms().GetAgreedBy() == "" {
 			return &nodepb.CountersignReply{Waits: true}, nil
