@@ -1,7 +1,9 @@
 package node
 
 import (
+	"os"
 	"testing"
+	"time"
 
 	"dengbei/node/internal/fixture"
 	"dengbei/node/status/alarm"
@@ -34,5 +36,21 @@ func TestDrillBlamesNoHolderForAnOrderThatCameMeanwhile(t *testing.T) {
 				t.Errorf("former holder %t: %s", former, a.Text)
 			}
 		}
+	}
+}
+
+// The holder has deleted the files, and has not confirmed that yet.
+func TestAuditBlamesNoFormerHolderThatIsDeleting(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	w.endAgreement(t, w.holder)
+	w.holders = nil
+	for _, name := range w.orderOnly(t, w.another) {
+		fixture.Must(t, os.Remove(w.holder.pathOf(t, fixture.Owned, name)))
+	}
+
+	fixture.Must(t, w.services.Offsite.AuditRound(t.Context(), time.Now(), []byte("seed")))
+	if w.hasAlarm(alarm.Holder) {
+		t.Errorf("the alarms are %q", fixture.AlarmTexts(&w.alarms))
 	}
 }

@@ -3,8 +3,10 @@ package offsite
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
 )
@@ -26,7 +28,16 @@ func (s *Service) CheckCurrent(ctx context.Context, x *registrypb.Receipt) error
 		return err
 	}
 
-	// A holder signs for an order's manifest before it deletes. A former one leaves the copies instead.
+	// A former holder gets no replacements, and leaves the copies only when it has finished deleting.
+	following, err := s.storage.Behind(r, math.MaxUint64)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(following, x.GetHolder()) && slices.ContainsFunc(orders, storage.IsDestruction) {
+		return errOutdated
+	}
+
+	// Any other signs for an order's manifest before it deletes.
 	hasNotFollowed := func(now *registrypb.Receipt) bool {
 		return now.GetHolder() == x.GetHolder() && now.GetManifestSequence() < orders[0].GetManifestSequence()
 	}
