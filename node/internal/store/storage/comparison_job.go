@@ -28,6 +28,7 @@ type comparison struct {
 	missing    []MissingFile // by name
 	promised   uint64        // the backup that named them
 	cleared    bool          // no file of a confirmed order is here
+	settled    bool          // nor a surplus copy that was given up and may go
 }
 
 // awaited returns the file until whose return another listing would tell nothing new, or nil. Files come in order, so each listing finds
@@ -194,6 +195,11 @@ func (s *Service) reconcile(ctx context.Context, c localCopy) (done bool, _ erro
 	// What has come back may be all that is left of the missing files' content.
 	if !last.cleared && (!incomplete || c.role != copyOwn && c.role != copyCounts) {
 		last.cleared, err = s.deleteAgain(ctx, c)
+	}
+	if !last.settled { // a copy that has to wait is looked at with the next round
+		var errCopy error
+		last.settled, errCopy = s.eraseCopyAgain(ctx, c)
+		err = errors.Join(err, errCopy)
 	}
 	s.disks.set(id, last)
 	return last.cleared && !incomplete && errReport == nil, errors.Join(errReport, err)

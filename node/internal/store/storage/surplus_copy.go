@@ -25,22 +25,31 @@ import (
 // wants have signed for at least as much. It verifies their receipts. Only chosen holders count, so two surplus copies never rely on
 // each other.
 func isSurplus(state *registry.State, r *registrypb.Repository, own *registrypb.Receipt) (bool, error) {
+	situation, err := situationOf(state, r)
+	if err != nil {
+		return false, err
+	}
+	i := slices.IndexFunc(situation.Candidates, func(c placement.Candidate) bool { return c.Code == own.GetHolder() })
+	if i < 0 || situation.Candidates[i].Silent || placement.Make(situation).Of(own.GetHolder()) != placement.Spare { // a silent one counts again when it is back
+		return false, nil
+	}
+	return othersSuffice(state, r, situation, own.GetManifestSequence())
+}
+
+func situationOf(state *registry.State, r *registrypb.Repository) (placement.Situation, error) {
+	facts, err := assignment.Read(&state.Reader)
+	if err != nil {
+		return placement.Situation{}, err
+	}
+	return facts.Situation(r)
+}
+
+// othersSuffice reports whether the chosen holders make up for a spare copy of a backup.
+func othersSuffice(state *registry.State, r *registrypb.Repository, situation placement.Situation, sequence uint64) (bool, error) {
 	if lost, err := lostRecordsIn(state, r.GetId()); err != nil || len(lost) > 0 { // any copy may have what is left of them
 		return false, err
 	}
-	facts, err := assignment.Read(&state.Reader)
-	if err != nil {
-		return false, err
-	}
-	situation, err := facts.Situation(r)
-	if err != nil {
-		return false, err
-	}
 	plan := placement.Make(situation)
-	i := slices.IndexFunc(situation.Candidates, func(c placement.Candidate) bool { return c.Code == own.GetHolder() })
-	if i < 0 || situation.Candidates[i].Silent || plan.Of(own.GetHolder()) != placement.Spare { // a silent one counts again when it is back
-		return false, nil
-	}
 	standings, err := state.CopyStandings(r.GetId())
 	if err != nil {
 		return false, err
@@ -51,7 +60,7 @@ func isSurplus(state *registry.State, r *registrypb.Repository, own *registrypb.
 		if x == nil && c.Fault == registry.CopyIncomplete { // the owner may need this very copy
 			return false, nil
 		}
-		if x == nil || plan.Of(c.Centre) != placement.Holds || !c.Replaces(own.GetManifestSequence()) {
+		if x == nil || plan.Of(c.Centre) != placement.Holds || !c.Replaces(sequence) {
 			continue
 		}
 		holder, err := state.Member(x.GetHolder())
@@ -196,6 +205,64 @@ func (s *Service) surplusHere(ctx context.Context, x *registrypb.Release) (*regi
 		return nil, err
 	}
 	return receipt, nil
+}
+
+// eraseCopyAgain deletes a surplus copy that this machine has given up, and that is back with an old disk. The checks are those of the
+// first time, against the newest backup, since no receipt says how much is here. settled is false while it has to wait for them.
+func (s *Service) eraseCopyAgain(ctx context.Context, c localCopy) (settled bool, _ error) {
+	if c.role != copyUnassigned {
+		return true, nil
+	}
+	id := c.GetId()
+	history, errHistory := s.ledger.State().ReceiptHistory(id, s.cfg.Centre)
+	wanted, errWanted := s.isWanted(id)
+	leaving, err := s.IsLeaving(id)
+	if err := errors.Join(errHistory, errWanted, err); err != nil {
+		return false, err
+	}
+
+	// Only an order for a surplus copy takes a machine's receipt away and leaves its history.
+	gaveUp := !wanted && slices.ContainsFunc(history, func(x *registrypb.Receipt) bool { return x.GetHolderSerial() == s.holdings.serial })
+	if !gaveUp || leaving {
+		return true, nil
+	}
+	if packs, err := s.packsHere(ctx, id); err != nil || len(packs) == 0 {
+		return err == nil, err
+	}
+
+	if may, err := s.mayEraseAgain(ctx, c.Repository); err != nil || !may {
+		return false, err
+	}
+	if unlisted, err := s.unlistedPacks(ctx, id, nil); err != nil {
+		return false, err
+	} else if unlisted > 0 {
+		s.log.Warn("a surplus copy is back, and stays: it has packs that no manifest lists", "repository", id, "files", unlisted)
+		return true, nil
+	}
+
+	s.log.Warn("a surplus copy is back, and is deleted again", "repository", id)
+	err = volumes.IgnoreLock(s.eraseCopy(ctx, id))
+	return err == nil, err
+}
+
+func (s *Service) mayEraseAgain(ctx context.Context, r *registrypb.Repository) (bool, error) {
+	state := s.ledger.State()
+	unconfirmed, errDecisions := s.ledger.Unconfirmed(s.cfg.Centre)
+	guard, errGuard := state.Guard(r.GetOwner())
+	head, errHead := state.Head(r.GetId())
+	situation, err := situationOf(state, r)
+	if err := errors.Join(errDecisions, errGuard, errHead, err); err != nil {
+		return false, err
+	}
+	if unconfirmed.Restricts || len(guard.GetStops()) > 0 || s.Suspended(guard) || s.ledger.CheckDestruction() != nil {
+		return false, nil
+	}
+
+	if suffice, err := othersSuffice(state, r, situation, head.GetSequence()); err != nil || !suffice {
+		return false, err
+	}
+	has, err := s.hasLostFile(ctx, r.GetId())
+	return !has, err
 }
 
 // eraseCopy deletes a held copy for which this centre has no receipt. It stops if the copy is wanted here again.
