@@ -108,6 +108,8 @@ func TestReturnedFilesBringOnlyKeptRecordsBack(t *testing.T) {
 			paper := byPurge(t, d.orderNetwork, d.current(t, doomed))
 
 			turnUp()
+			fixture.Must(t, d.services.Loss.RegisterAll(t.Context()))
+			d.settle(t)   // the old pack stays until a holder has the new one
 			for range 2 { // the second round must change nothing
 				fixture.Must(t, d.services.Loss.RegisterAll(t.Context()))
 				d.settle(t)

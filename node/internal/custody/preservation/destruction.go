@@ -33,23 +33,31 @@ type Destruction struct {
 	Items []*registrypb.AppraisedItems // verdicts of the appraisal under which items of other records go
 	cuts  []itemCut
 
+	again bool // the content was destroyed before
+	late  bool // and its order was obeyed
+
 	empty bool       // the last Prepare found nothing to remove
 	open  OpenPlaces // by the plans so far
 }
 
 // removal names the paths at which the content of the records, their item lists, corrections and recognised text lie in snapshots.
 func (d *Destruction) removal() storage.Removal {
-	out := storage.Removal{Reason: d.Reason}
+	out := storage.Removal{Reason: d.Reason, Again: d.again}
 	if d.Reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
 		out.Appraisal = d.ID
 	}
 	for _, r := range d.Records {
 		out.DestroyedAtMillis = max(out.DestroyedAtMillis, r.GetDestroyedAtMillis())
+		if d.late && r.GetPurgedAtMillis() == 0 { // descriptions may outlive a disposal
+			out.Paths = append(append(out.Paths, snapshotpath.BagOf(r)), scantext.RecordPaths(d.Service.ledger.State(), r)...)
+			continue
+		}
 		out.Paths = append(out.Paths, snapshotpath.BagOf(r), snapshotpath.ItemListOf(r))
 		out.Paths = append(out.Paths, scantext.RecordPaths(d.Service.ledger.State(), r)...)
 		out.Paths = append(out.Paths, itemlist.CorrectionPaths(d.Service.ledger.State(), r)...)
 	}
 	for _, c := range d.cuts {
+		out.DestroyedAtMillis = max(out.DestroyedAtMillis, c.destroyedAtMillis)
 		out.Paths, out.Notes = append(out.Paths, c.paths...), append(out.Notes, c.note)
 		out.Paths = append(out.Paths, scantext.FilePaths(d.Service.ledger.State(), c.record, c.digests)...)
 	}

@@ -189,6 +189,8 @@ type itemCut struct {
 	note   removal.Note
 
 	digests []string // of the files whose recognised text goes
+
+	destroyedAtMillis int64 // if the cut is made again
 }
 
 // cutItems finds out which files go with the items, and checks once more that they may.

@@ -226,6 +226,9 @@ func (s *Service) openPlaces(x *registrypb.Release, deletions []*registrypb.Dele
 	if s.repos.AwaitsRepeat(x) { // its files may be back from an old disk, and nobody can tell which they are
 		open.AddUntraced(x.GetRepository())
 	}
+	if s.awaitsLate(x) {
+		open.AddUntraced(x.GetRepository())
+	}
 	for line := range strings.Lines(hidden.Fields[hiddenOpen]) {
 		kind, subject, _ := strings.Cut(strings.TrimSpace(line), " ")
 		open.Add(&nodepb.OtherCopy{Kind: kind, Subject: subject})

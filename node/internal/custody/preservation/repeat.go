@@ -1,18 +1,34 @@
 package preservation
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
-// repeatLostOrders orders a disposal or purge again whose list of files is lost, and whose content is back in the repository. The new
-// order needs the same countersignature as the first.
-func (s *Service) repeatLostOrders(ctx context.Context, r *registrypb.Repository) error {
+// A disposal or purge is ordered again wherever its content turns up in a repository's set: as a repeated order if its list of files
+// is lost, and else as a late one. Both need the same countersignature as the first, and wait until the holders have all that stays.
+
+// errNothingTraced says that nothing leads to the content of an order. Its paper stays as it is.
+var errNothingTraced = errors.New("no file has the destroyed records")
+
+// orderKey names the manifest of a lost order, or that of a [storage.Suspicion].
+type orderKey struct {
+	repository string
+	sequence   uint64
+}
+
+// orderAgain takes destroyed content out of a repository once more.
+func (s *Service) orderAgain(ctx context.Context, r *registrypb.Repository) error {
 	s.disposing.Lock()
 	defer s.disposing.Unlock()
 
@@ -20,38 +36,118 @@ func (s *Service) repeatLostOrders(ctx context.Context, r *registrypb.Repository
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(orders, s.repos.AwaitsRepeat) {
+		err = s.repeatLost(ctx, r, orders)
+	} else {
+		err = s.orderLate(ctx, r)
+	}
+
+	if errors.Is(err, storage.ErrAwaitsPerson) || ledger.Waits(err) {
+		return nil
+	}
+	return err
+}
+
+func (s *Service) repeatLost(ctx context.Context, r *registrypb.Repository, orders []*registrypb.Release) error {
 	for _, x := range orders {
 		key := orderKey{r.GetId(), x.GetManifestSequence()}
 		if !s.repos.AwaitsRepeat(x) || slices.Contains(s.untraceable, key) || s.storage.Objection(s.cfg.Centre, x.GetId()) != nil {
 			continue
 		}
 
-		switch err := s.repeat(ctx, r, x); {
-		case errors.Is(err, errNothingTraced):
+		if err := s.repeat(ctx, r, x); errors.Is(err, errNothingTraced) {
 			s.untraceable = append(s.untraceable, key)
-		case errors.Is(err, storage.ErrAwaitsPerson):
-			return nil
-		case err != nil:
+		} else if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-type orderKey struct {
-	repository string
-	sequence   uint64
-}
-
-// errNothingTraced says that no snapshot leads to the content of a lost order. Its paper stays open.
-var errNothingTraced = errors.New("no snapshot has the destroyed records")
-
+// repeat takes out the content of a lost order and of all later ones, since the old snapshots have that too.
 func (s *Service) repeat(ctx context.Context, r *registrypb.Repository, lost *registrypb.Release) error {
-	d := &Destruction{Service: s, Reason: lost.GetTerms().GetReason(), ID: lost.GetId()}
-	var err error
-	if d.Records, err = s.destroyedSince(lost); err != nil || len(d.Records) == 0 {
+	since, err := s.repos.Repeatable(r.GetId(), cmp.Or(lost.GetTerms().GetRepeats(), lost.GetManifestSequence()))
+	if err != nil {
 		return err
 	}
+	d, unlisted, err := s.destroyedBy(ctx, lost, since)
+	if err != nil {
+		return err
+	}
+	if unlisted || len(d.removal().Paths) == 0 { // without its list, a record would be whole again with its destroyed items
+		return nil
+	}
+	return d.issueAgain(ctx, r, lost, &registrypb.OrderTerms{Repeats: lost.GetManifestSequence()})
+}
+
+// destroyedBy returns the destruction, under the ID of the order first, of all that some orders have destroyed. unlisted says that it
+// lacks some items, because their record's list cannot be read.
+func (s *Service) destroyedBy(ctx context.Context, first *registrypb.Release, orders []*registrypb.Release) (d *Destruction, unlisted bool, _ error) {
+	parts, err := s.repos.PartsOf(orders)
+	if err != nil {
+		return nil, false, err
+	}
+	var seqs []uint64
+	for _, x := range parts {
+		seqs = slices.Concat(seqs, x.GetRecords(), x.GetItemRecords())
+	}
+	slices.Sort(seqs)
+
+	d = &Destruction{Service: s, Reason: first.GetTerms().GetReason(), ID: first.GetId(), again: true}
+	for _, seq := range slices.Compact(seqs) {
+		rec, err := s.ledger.State().BehindBlock(seq)
+		if err != nil {
+			return nil, false, err
+		}
+		namesWhole := func(x *registrypb.Release) bool { return slices.Contains(x.GetRecords(), seq) }
+		if rec.GetDestroyedAtMillis() != 0 && slices.ContainsFunc(parts, namesWhole) {
+			d.Records = append(d.Records, rec)
+			continue
+		}
+
+		cuts, err := s.cutsMade(ctx, rec, parts)
+		if errors.Is(err, rpc.ErrLost) || errors.Is(err, registry.ErrNotFound) {
+			s.log.Warn("destroyed items cannot be taken out again without their list", "number", rec.GetNumber(), "err", err)
+			unlisted = unlisted || rec.GetDestroyedAtMillis() == 0
+		} else if err != nil {
+			return nil, false, err
+		}
+		d.cuts = append(d.cuts, cuts...)
+	}
+	return d, unlisted, nil
+}
+
+// cutsMade returns what some orders have taken out of a record's bag.
+func (s *Service) cutsMade(ctx context.Context, rec *registrypb.Record, orders []*registrypb.Release) (cuts []itemCut, _ error) {
+	listed, err := s.repos.RegisteredItems(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	items := make(keptItems, len(listed))
+	for i, it := range listed {
+		items[i] = keptItem{Item: it, id: item.ID{Record: rec.GetNumber(), Ordinal: i + 1}}
+	}
+
+	// A shared file goes with the last of its items. The verdicts are in the order of their destruction.
+	for _, v := range rec.GetItemVerdicts() {
+		if v.GetDestroyedAtMillis() == 0 {
+			continue
+		}
+		if slices.ContainsFunc(orders, func(x *registrypb.Release) bool { return bytes.Equal(x.GetId(), v.GetAppraisal()) }) {
+			cut := items.cut(rec, v.GetOrdinals(), v.GetAppraisal())
+			cut.destroyedAtMillis = v.GetDestroyedAtMillis()
+			cuts = append(cuts, cut)
+		}
+		for i := range items {
+			items[i].destroyed = items[i].destroyed || among(v.GetOrdinals())(&items[i])
+		}
+	}
+	return cuts, nil
+}
+
+// issueAgain rewrites a repository, and gives the order first once more, with terms that say why.
+func (d *Destruction) issueAgain(ctx context.Context, r *registrypb.Repository, first *registrypb.Release, terms *registrypb.OrderTerms) error {
+	s := d.Service
 	if err := awaitHolders(s.storage.BehindPlan(r, d.removal())); err != nil {
 		return err
 	}
@@ -61,8 +157,11 @@ func (s *Service) repeat(ctx context.Context, r *registrypb.Repository, lost *re
 		if err != nil {
 			return err
 		}
-		if plan == nil || len(plan.Moves) == 0 {
-			if err := d.takeOverResult(lost); err != nil {
+		if plan == nil || len(plan.Surplus) == 0 {
+			if d.late {
+				return errNothingTraced
+			}
+			if err := d.takeOverResult(first); err != nil {
 				return err
 			}
 			plan = &storage.Rewritten{}
@@ -71,8 +170,15 @@ func (s *Service) repeat(ctx context.Context, r *registrypb.Repository, lost *re
 			return err
 		}
 
+		c, err := d.orderFrom(w, r, first, terms, plan)
+		if err != nil {
+			return err
+		}
 		defer s.repos.NoteReturned() // records that shared a snapshot with the destroyed ones are whole again
-		return d.issueAgain(ctx, w, lost, plan)
+		return w.ReleaseAndDelete(ctx, d.releasedBy(w, c, plan), func(m *registrypb.Manifest) error {
+			c.Manifest = m
+			return s.storage.Issue(ctx, c)
+		})
 	})
 }
 
@@ -89,54 +195,49 @@ func (d *Destruction) takeOverResult(lost *registrypb.Release) error {
 	return cmp.Or(err, errNothingTraced)
 }
 
-// destroyedSince returns the records of an order and of all later ones, since the old snapshots have these too.
-func (s *Service) destroyedSince(lost *registrypb.Release) (records []*registrypb.Record, _ error) {
-	from := lost.GetTerms().GetRepeats() // a repeated order names no record
-	orders, err := s.repos.Repeatable(lost.GetRepository(), cmp.Or(from, lost.ManifestSequence))
+// orderFrom returns an order like first that carries a plan out.
+func (d *Destruction) orderFrom(w *storage.Rewriter, r *registrypb.Repository, first *registrypb.Release, terms *registrypb.OrderTerms,
+	plan *storage.Rewritten) (c *registrypb.ReleaseRecords, err error) {
+	terms.Reason = d.Reason
+	c = &registrypb.ReleaseRecords{Id: d.ID, Sealed: first.GetSealed(), Rewritten: plan.Sequence, Terms: terms}
+	if purge := first.GetTerms().GetPurge(); purge != nil {
+		terms.Purge = &registrypb.PurgeTerms{Seq: purge.GetSeq()}
+		if c.Sealed, err = d.Service.sealedOfPurge(purge.GetSeq()); err != nil {
+			return nil, err
+		}
+	}
+
+	c.Moved, err = w.Moved(plan)
+	if err := errors.Join(err, d.notePlan(r.GetId(), plan)); err != nil {
+		return nil, err
+	}
+	return c, d.Service.SealOpen(c, d.open)
+}
+
+// sealedOfPurge returns the sealed values of the order that has named a purged record. They say which submissions stay withheld, and are
+// read from the purge's newest order, so each later one must have them.
+func (s *Service) sealedOfPurge(seq uint64) ([]byte, error) {
+	p, err := s.ledger.State().Purge(seq)
 	if err != nil {
 		return nil, err
 	}
-
+	orders, err := s.ledger.State().PurgeOrders(p)
 	for _, x := range orders {
-		for _, seq := range x.GetRecords() {
-			rec, err := s.ledger.State().BehindBlock(seq)
-			if err != nil {
-				return nil, err
-			}
-			if rec.GetDestroyedAtMillis() != 0 {
-				records = append(records, rec)
-			}
+		if len(x.GetRecords()) > 0 {
+			return x.GetSealed(), nil
 		}
 	}
-	return records, nil
+	return nil, cmp.Or(err, registry.ErrDisposalWaits) // the purge still has its last order to give
 }
 
-func (d *Destruction) issueAgain(ctx context.Context, w *storage.Rewriter, lost *registrypb.Release, plan *storage.Rewritten) (err error) {
-	c := &registrypb.ReleaseRecords{
-		Id: d.ID, Sealed: lost.GetSealed(), Rewritten: plan.Sequence,
-		Terms: &registrypb.OrderTerms{Reason: d.Reason, Repeats: lost.GetManifestSequence()},
-	}
-	if purge := lost.GetTerms().GetPurge(); purge != nil {
-		c.Terms.Purge = &registrypb.PurgeTerms{Seq: purge.GetSeq()}
-	}
-	c.Moved, err = w.Moved(plan)
-	if err := errors.Join(err, d.notePlan(lost.GetRepository(), plan)); err != nil {
-		return err
-	}
-	if err := d.Service.SealOpen(c, d.open); err != nil {
-		return err
-	}
-
+// releasedBy returns the files that an order which is given again deletes, ascending.
+func (d *Destruction) releasedBy(w *storage.Rewriter, c *registrypb.ReleaseRecords, plan *storage.Rewritten) []string {
 	released := slices.Clone(plan.Surplus)
 	for _, rec := range d.Records {
-		if purge := c.Terms.GetPurge(); purge != nil && purge.GetSeq() == rec.GetSeq() { // no other order may delete its report
+		if purge := c.GetTerms().GetPurge(); purge != nil && purge.GetSeq() == rec.GetSeq() { // no other order may delete its report
 			released = append(released, w.ReportOf(rec)...)
 		}
 	}
 	slices.Sort(released)
-
-	return w.ReleaseAndDelete(ctx, slices.Compact(released), func(m *registrypb.Manifest) error {
-		c.Manifest = m
-		return d.Service.storage.Issue(ctx, c)
-	})
+	return slices.Compact(released)
 }

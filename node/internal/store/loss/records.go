@@ -18,6 +18,7 @@ type verdict struct {
 	record  *registrypb.Record
 	lost    bool
 	renewed bool // it is whole through a file that no receipt so far vouches for
+	known   bool // it is lost, but its directories are not, and they say what it needs
 }
 
 // isKept reports whether a record's content is to be in a repository. That of a blocked record is.
@@ -91,18 +92,19 @@ func (r *round) traceRecord(ctx context.Context, v view, rec *registrypb.Record)
 	}
 
 	x := verdict{record: rec, renewed: v.renewed[snapshot]}
-	err := storage.EachBlob(ctx, v.repo, rec, func(places []repository.Location) error {
+	visit := func(places []repository.Location) error {
 		pack, ok := r.soundPlace(v, places)
 		if !ok {
 			return repository.ErrNoBlob
 		}
 		x.renewed = x.renewed || v.renewed[pack]
 		return nil
-	})
-	if isMissing(err) {
-		return verdict{record: rec, lost: true}, nil
 	}
-	return x, err
+	if err := storage.EachBlob(ctx, v.repo, rec, visit); !isMissing(err) {
+		return x, err
+	}
+	known := len(r.returned) > 0 && storage.EachTree(ctx, v.repo, rec, visit) == nil
+	return verdict{record: rec, lost: true, known: known}, nil
 }
 
 // enter puts the verdicts into a command, as far as the registry does not have them.

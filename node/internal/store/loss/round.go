@@ -22,8 +22,8 @@ const maxFiles = 1000
 type round struct {
 	Config
 	id        string
-	waitedFor []string                 // codes of the holders that were silent in the round before
-	exhausted map[string]digest.Digest // the service's
+	waitedFor []string              // codes of the holders that were silent in the round before
+	exhausted map[string]exhaustion // the service's
 
 	repository *registrypb.Repository
 	head       *registrypb.Manifest
@@ -45,9 +45,10 @@ type round struct {
 
 	withheld map[string]bool // see [round.isWithheld]
 	returned []string        // withheld files that are here, ascending
+	verdicts []verdict       // of the records that this round has traced
 
 	silent  []string // codes of the holders that the loss waits for
-	unasked bool     // a holder that did not answer may have a declared file
+	unasked bool     // a holder that did not answer may have a declared file, or none has what a withheld one gave
 }
 
 // run reports whether another round has more to register.
@@ -83,7 +84,10 @@ func (r *round) run(ctx context.Context) (more bool, err error) {
 	if err := r.declare(ctx, c); err != nil {
 		return false, err
 	}
-	return max(len(r.missing), len(r.found)) > maxFiles, r.dropReturned(ctx, c)
+	if len(r.returned) > 0 && c.GetManifest() != nil { // what it has added may lead to more of their blobs
+		return true, nil
+	}
+	return max(len(r.missing), len(r.found)) > maxFiles, r.dropReturned(ctx)
 }
 
 func (r *round) load(ctx context.Context) (err error) {
@@ -131,7 +135,6 @@ func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
 		return nil
 	}
 
-	var verdicts []verdict
 	err = r.Storage.Exclusive(ctx, r.id, func(propose func(*registrypb.Command) error) error {
 		if err := r.requireSameHead(); err != nil {
 			return err
@@ -143,11 +146,11 @@ func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
 		if err != nil {
 			return err
 		}
-		if verdicts, err = r.trace(ctx, view, records); err != nil {
+		if r.verdicts, err = r.trace(ctx, view, records); err != nil {
 			return err
 		}
 
-		r.enter(c, verdicts)
+		r.enter(c, r.verdicts)
 		if len(c.GetLostRecords())+len(c.GetWholeRecords()) == 0 && !r.changesFiles() {
 			return nil
 		}
@@ -170,7 +173,7 @@ func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
 			"found", len(c.GetFoundFiles()))
 	}
 	r.forgetDamage(c)
-	return r.mark(verdicts)
+	return r.mark(r.verdicts)
 }
 
 func (r *round) requireSameHead() error {

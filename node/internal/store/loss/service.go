@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
@@ -53,8 +52,8 @@ type Service struct {
 	c            Config
 	keylessNoted atomic.Bool // see [Service.noteKeyless]
 
-	working   sync.Mutex               // guards exhausted; held while a repository is looked at
-	exhausted map[string]digest.Digest // by withheld file: the newest manifest when it was last salvaged
+	working   sync.Mutex            // guards exhausted; held while a repository is looked at
+	exhausted map[string]exhaustion // by withheld file
 
 	mu      sync.Mutex          // guards the rest, for an instant
 	silent  map[string][]string // by repository: codes of the holders that its loss waits for
@@ -63,7 +62,7 @@ type Service struct {
 
 // New returns the service.
 func New(c Config) *Service {
-	return &Service{c: c, exhausted: map[string]digest.Digest{}, silent: map[string][]string{}, unasked: map[string]bool{}}
+	return &Service{c: c, exhausted: map[string]exhaustion{}, silent: map[string][]string{}, unasked: map[string]bool{}}
 }
 
 // Jobs returns the background job of the service.

@@ -8,10 +8,17 @@ import (
 	"strings"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/registry/registrypb"
 )
+
+// exhaustion is the last salvage of a withheld file, which has found nothing more.
+type exhaustion struct {
+	head  digest.Digest   // the newest manifest then
+	known map[uint64]bool // positions of the lost records that had their directories, and so have got all that it had of them
+}
 
 // isWithheld reports whether a file stays lost when it turns up, because it may have destroyed content.
 func (r *round) isWithheld(name string) bool {
@@ -21,7 +28,7 @@ func (r *round) isWithheld(name string) bool {
 
 // isExhausted reports whether a withheld file has given all that the repository, as it is now, needs of it.
 func (r *round) isExhausted(name string) bool {
-	return r.isWithheld(name) && r.exhausted[name] == digestOf(r.head)
+	return r.isWithheld(name) && r.exhausted[name].head == digestOf(r.head)
 }
 
 // findReturned notes the withheld files that are here and sound, however they came.
@@ -71,27 +78,57 @@ func (r *round) salvageReturned(ctx context.Context) error {
 	return nil
 }
 
-// dropReturned deletes the returned files, once what they gave is registered. Packs stay while a record is lost and not given up: its
-// directories may come with the next carrier.
-func (r *round) dropReturned(ctx context.Context, c *registrypb.DeclareLoss) error {
+// noteExhausted is called when the returned files have given nothing more.
+func (r *round) noteExhausted() {
+	if !r.mayGain() {
+		return
+	}
+	x := exhaustion{head: digestOf(r.head), known: map[uint64]bool{}}
+	for _, v := range r.verdicts {
+		if v.known {
+			x.known[v.record.GetSeq()] = true
+		}
+	}
+	for _, name := range r.returned {
+		r.exhausted[name] = x
+	}
+}
+
+// spentFiles returns the returned files that may go. A pack stays until a holder has what it gave, and while a record that is not given
+// up has lost its directories: they may come with the next carrier, and lead to more of it.
+func (r *round) spentFiles() (spent []string, _ error) {
+	lost, errLost := r.lostRecords()
+	uncopied, err := r.Storage.Uncopied(r.repository, r.head.GetSequence())
+	if err := errors.Join(errLost, err); err != nil {
+		return nil, err
+	}
+
+	for _, name := range r.returned {
+		mayNeed := func(rec *registrypb.Record) bool {
+			return rec.GetGivenUpAtMillis() == 0 && !r.exhausted[name].known[rec.GetSeq()]
+		}
+		switch {
+		case strings.HasPrefix(name, "index/"):
+			spent = append(spent, name)
+		case slices.ContainsFunc(lost, mayNeed):
+		case len(uncopied) > 0:
+			r.unasked = true
+		default:
+			spent = append(spent, name)
+		}
+	}
+	return spent, nil
+}
+
+// dropReturned deletes the returned files that are spent, in a round that has registered no file.
+func (r *round) dropReturned(ctx context.Context) error {
 	if len(r.returned) == 0 {
 		return nil
 	}
-	if c.GetManifest() != nil {
-		r.head = c.GetManifest()
-	}
-	for _, name := range r.returned {
-		r.exhausted[name] = digestOf(r.head)
-	}
-
-	lost, err := r.lostRecords()
-	if err != nil {
+	r.noteExhausted()
+	surplus, err := r.spentFiles()
+	if err != nil || len(surplus) == 0 {
 		return err
-	}
-	awaited := slices.ContainsFunc(lost, func(rec *registrypb.Record) bool { return rec.GetGivenUpAtMillis() == 0 })
-	surplus := slices.DeleteFunc(slices.Clone(r.returned), func(name string) bool { return awaited && !strings.HasPrefix(name, "index/") })
-	if len(surplus) == 0 {
-		return nil
 	}
 
 	return r.Storage.Exclusive(ctx, r.id, func(func(*registrypb.Command) error) error {

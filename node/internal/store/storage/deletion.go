@@ -6,6 +6,7 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -555,6 +556,16 @@ func (s *Service) Behind(r *registrypb.Repository, sequence uint64) (codes []str
 		}
 	}
 	return codes, nil
+}
+
+// Uncopied returns those of [Service.Behind] if that is every holder: what the manifest has added is then at this centre alone.
+func (s *Service) Uncopied(r *registrypb.Repository, sequence uint64) ([]string, error) {
+	behind, errBehind := s.Behind(r, sequence)
+	holders, err := s.Behind(r, math.MaxUint64)
+	if err := errors.Join(errBehind, err); err != nil || len(behind) < len(holders) {
+		return nil, err
+	}
+	return behind, nil
 }
 
 // errGap is returned for a repository whose list of files is not known to its end.

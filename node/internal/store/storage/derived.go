@@ -55,7 +55,7 @@ func (w *Rewriter) AppendDerived(ctx context.Context, b Batch, command func(*reg
 
 // dropReturned deletes released files that were brought back for a loss. The next manifest would register them again.
 func (w *Rewriter) dropReturned(ctx context.Context) error {
-	s, done, err := w.store()
+	s, done, err := w.store(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,18 @@
 package storage
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 
 	"dengbei/chunkstore/check"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/internal/store/snapshotpath"
+	"dengbei/node/internal/store/volumes"
 	"dengbei/registry"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -16,7 +20,7 @@ import (
 func (k *Repositories) LacksOnlyDestroyed(id string, f check.Finding) bool {
 	kept := func(a check.Affected) bool {
 		destroyed, err := k.wasDestroyed(id, a.Path)
-		return err != nil || !destroyed
+		return err != nil || !destroyed && k.cutRecordOfText(a.Path) == nil
 	}
 	allListed := len(f.Affects) > 0 && f.More == 0 && !f.AtLeast
 	return errors.Is(f.Err, repository.ErrNoBlob) && allListed && !slices.ContainsFunc(f.Affects, kept)
@@ -67,6 +71,66 @@ func (k *Repositories) wasDestroyed(id, path string) (bool, error) {
 	}
 	storedElsewhere := rec.GetRepository() != id
 	return rec.GetDestroyedAtMillis() != 0 || storedElsewhere && len(registry.DestroyedItems(rec)) > 0, nil
+}
+
+// cutRecordOfText returns the record of a path to the recognised text of a file, if items of it were destroyed; else nil.
+func (k *Repositories) cutRecordOfText(path string) *registrypb.Record {
+	at, ok := snapshotpath.Parse(path)
+	if !ok || at.Dir != snapshotpath.Texts || at.Below == "" {
+		return nil
+	}
+	if rec, err := k.recordAt(at); err == nil && len(registry.DestroyedItems(rec)) > 0 {
+		return rec
+	}
+	return nil
+}
+
+// destroyedPaths is [Repositories.wasDestroyed] for one salvage, which also knows the recognised text of destroyed items. Text that
+// cannot be told apart for lack of its record's list is kept, and goes with a late order.
+func (k *Repositories) destroyedPaths(ctx context.Context, id string, files volumes.Files) func(path string) (bool, error) {
+	open := sync.OnceValues(func() (*repository.Repository, error) { return k.OpenThrough(ctx, id, files) })
+	itemsOf := func(rec *registrypb.Record) ([]*item.Item, error) {
+		root, err := k.ledger.State().ItemRootOf(rec.GetSeq())
+		if err != nil || root.GetRepository() != id {
+			return k.RegisteredItems(ctx, rec)
+		}
+		repo, err := open()
+		if err != nil {
+			return nil, err
+		}
+		return k.itemsIn(ctx, repo, files, rec, root)
+	}
+
+	gone := map[uint64]map[string]bool{} // digests of files, by record
+	return func(path string) (bool, error) {
+		rec := k.cutRecordOfText(path)
+		if rec == nil {
+			return k.wasDestroyed(id, path)
+		}
+		if gone[rec.GetSeq()] == nil {
+			items, err := itemsOf(rec)
+			if isUnreached(ctx, err) {
+				return false, err
+			}
+			gone[rec.GetSeq()] = destroyedFiles(rec, items)
+		}
+		at, _ := snapshotpath.Parse(path)
+		return gone[rec.GetSeq()][at.Below], nil
+	}
+}
+
+// destroyedFiles returns the digests of the files that only destroyed items of a record have.
+func destroyedFiles(rec *registrypb.Record, items []*item.Item) map[string]bool {
+	gone := map[string]bool{}
+	for i, it := range items {
+		stays := !it.Accompanying && registry.ItemDestroyedAt(rec, i+1) == 0
+		for _, f := range it.Files {
+			if soFar, seen := gone[f.SHA256]; soFar || !seen {
+				gone[f.SHA256] = !stays
+			}
+		}
+	}
+	return gone
 }
 
 // recordAt returns the record whose bag, item list, text or corrections a path names.

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -27,7 +28,7 @@ func (k *Repositories) AwaitsRepeat(x *registrypb.Release) bool {
 }
 
 // Repeatable returns the disposals and purges of a repository from a sequence on, if their content can be taken out again. That is not
-// so for a thief's order, or for single items, whose list may be lost too.
+// so for a thief's order, or one without terms.
 func (k *Repositories) Repeatable(id string, from uint64) ([]*registrypb.Release, error) {
 	orders, err := k.Destructions(id)
 	if err != nil {
@@ -36,11 +37,38 @@ func (k *Repositories) Repeatable(id string, from uint64) ([]*registrypb.Release
 
 	orders = slices.DeleteFunc(orders, func(x *registrypb.Release) bool { return x.GetManifestSequence() < from })
 	for _, x := range orders {
-		if foreign, err := k.isForeign(x); err != nil || foreign || len(x.GetItemRecords()) > 0 || x.GetTerms() == nil {
+		if foreign, err := k.isForeign(x); err != nil || foreign || x.GetTerms() == nil {
 			return nil, err
 		}
 	}
 	return orders, nil
+}
+
+// PartsOf returns this centre's orders, about any repository, that rest on the same appraisals or blocks as some others. Only the one about
+// a record's own repository names it. Those of a thief are left out.
+func (k *Repositories) PartsOf(some []*registrypb.Release) (parts []*registrypb.Release, _ error) {
+	all, err := k.ledger.State().Repositories(k.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, r := range all {
+		orders, err := k.Destructions(r.GetId())
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range orders {
+			if !slices.ContainsFunc(some, func(y *registrypb.Release) bool { return bytes.Equal(x.GetId(), y.GetId()) }) {
+				continue
+			}
+			if foreign, err := k.isForeign(x); err != nil {
+				return nil, err
+			} else if !foreign {
+				parts = append(parts, x)
+			}
+		}
+	}
+	return parts, nil
 }
 
 // Moved returns the snapshots that an order has to name for a plan. If a lost order has replaced one already, the registry looks for its

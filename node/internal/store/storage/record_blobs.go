@@ -16,22 +16,30 @@ import (
 // EachBlob calls visit with the places of every blob that a restore of a record reads, and stops at the first error. It loads
 // the snapshot and the trees, and no content.
 func EachBlob(ctx context.Context, repo *repository.Repository, rec *registrypb.Record, visit func([]repository.Location) error) error {
+	return blobWalk{repo: repo, visit: visit}.record(ctx, rec)
+}
+
+// EachTree is [EachBlob] for the trees alone.
+func EachTree(ctx context.Context, repo *repository.Repository, rec *registrypb.Record, visit func([]repository.Location) error) error {
+	return blobWalk{repo: repo, visit: visit, treesOnly: true}.record(ctx, rec)
+}
+
+type blobWalk struct {
+	repo      *repository.Repository
+	visit     func([]repository.Location) error
+	treesOnly bool
+}
+
+func (w blobWalk) record(ctx context.Context, rec *registrypb.Record) error {
 	id, err := digest.Parse(rec.GetSnapshot())
 	if err != nil {
 		return err
 	}
-	snapshot, err := repo.LoadSnapshot(ctx, id)
+	snapshot, err := w.repo.LoadSnapshot(ctx, id)
 	if err != nil {
 		return err
 	}
-
-	w := blobWalk{repo: repo, visit: visit}
 	return w.tree(ctx, snapshot.Tree, strings.Split(rec.GetContent().GetPath(), "/"))
-}
-
-type blobWalk struct {
-	repo  *repository.Repository
-	visit func([]repository.Location) error
 }
 
 // tree follows path from a directory, and takes everything below its end.
@@ -56,6 +64,9 @@ func (w blobWalk) tree(ctx context.Context, id repository.ID, path []string) err
 			if err := w.tree(ctx, *node.Subtree, nil); err != nil {
 				return err
 			}
+		}
+		if w.treesOnly {
+			continue
 		}
 		for _, blob := range node.Content {
 			if err := w.blob(repository.DataBlob, blob); err != nil {

@@ -91,7 +91,9 @@ type Removal struct {
 
 	Notes []removal.Note // for the bags that lose some of their files
 
-	// DestroyedAtMillis is set if a lost order is repeated. What was stored after that instant shares nothing with what went then.
+	// Again is set if the paths were destroyed before, the last one at DestroyedAtMillis. What was stored after that instant shares
+	// nothing with what went then.
+	Again             bool
 	DestroyedAtMillis int64
 }
 
@@ -103,6 +105,9 @@ func (r Removal) isDisposal() bool { return r.Reason == registrypb.OrderReason_O
 
 // progressName names the file in which a node remembers the plan for a repository. Several disposals can wait at once.
 func (r Removal) progressName(repository string) string {
+	if r.Again {
+		return repository + ".again"
+	}
 	if r.isDisposal() {
 		return fmt.Sprintf("%s.%x", repository, r.Appraisal)
 	}
@@ -146,6 +151,13 @@ func (r *Rewritten) plan() (*removal.Plan, error) {
 	return p, nil
 }
 
+func (r *Rewritten) setSurplus(p *removal.Plan) {
+	r.Surplus = nil
+	for _, name := range p.Surplus {
+		r.Surplus = append(r.Surplus, name.String())
+	}
+}
+
 // BehindPlan is [Service.Behind] for the files of the last plan that was made for a reason.
 func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]string, error) {
 	x := &Rewritten{}
@@ -158,12 +170,12 @@ func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]st
 // Prepare writes what is to stay into files of its own and registers these, unless an earlier plan still holds. It returns nil if the
 // repository has nothing to remove, and no path is untraced.
 func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err error) {
-	s, done, err := w.store()
+	s, done, err := w.store(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	s.Notes = r.Notes
+	s.Notes, s.Again = r.Notes, r.Again
 	if !r.isDisposal() && r.Reason != registrypb.OrderReason_ORDER_REASON_PURGE {
 		s.MaxUnused = prune.Limit{Percent: unusedPercent}
 	}
@@ -245,20 +257,26 @@ func (w *Rewriter) ReleaseAndDelete(ctx context.Context, surplus []string, regis
 }
 
 // store shows the repository to whatever rewrites it. done removes what that has cached.
-func (w *Rewriter) store() (s removal.Store, done func() error, err error) {
-	return w.service.repos.removalStore(w.own.ID, w.own.Files, w.own.set)
+func (w *Rewriter) store(ctx context.Context) (s removal.Store, done func() error, err error) {
+	return w.service.repos.removalStore(ctx, w.own.ID, w.own.Files, w.own.set)
 }
 
 // removalStore is [Rewriter.store] for any repository of this centre.
-func (k *Repositories) removalStore(id string, files volumes.Files, set manifest.Set) (s removal.Store, done func() error, err error) {
+func (k *Repositories) removalStore(ctx context.Context, id string, files volumes.Files, set manifest.Set) (
+	s removal.Store, done func() error, err error) {
 	password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(k.cfg, id))
 	if err != nil {
 		return s, nil, fmt.Errorf("password of repository %s: %w", id, err)
 	}
 	s = removal.Store{Files: k.healing(id, files), Stays: inSet(set)}
-	s.Destroyed = func(path string) (bool, error) { return k.wasDestroyed(id, path) }
+	s.Destroyed = k.destroyedPaths(ctx, id, files)
 	if s.Lost, s.Partial, err = k.losses(id, set); err != nil {
 		return s, nil, err
+	}
+	if len(s.Lost) > 0 || s.Partial {
+		if s.Released, err = k.DeletedNames(ctx, id, set); err != nil {
+			return s, nil, err
+		}
 	}
 
 	cache := k.cfg.Path("disposal", "tables", id)
@@ -317,9 +335,9 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 
 	released := slices.ContainsFunc(x.Surplus, func(name string) bool { _, ok := w.own.set.File(name); return !ok })
 	if slices.Equal(x.Paths, paths) && len(x.Surplus) > 0 && !released && missing == nil {
-		plan, err := x.plan()
-		if err == nil {
-			err = removal.Check(ctx, s, paths, plan)
+		amended, err := w.recheck(ctx, s, x)
+		if err == nil && amended {
+			return x, w.keepAmended(ctx, r, x)
 		}
 		if err == nil {
 			return x, nil
@@ -358,13 +376,36 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 		}
 		x.Moves = append(x.Moves, move)
 	}
-	for _, name := range plan.Surplus {
-		x.Surplus = append(x.Surplus, name.String())
-	}
+	x.setSurplus(plan)
 	if x.Sequence, err = w.register(ctx, r, snapshots); err != nil {
 		return nil, err
 	}
 	return x, datadir.SaveProgress(w.service.cfg, datadir.RemovalPlans, name, x)
+}
+
+// recheck proves that a stored plan still holds, once it has the index files that other plans have written since.
+func (w *Rewriter) recheck(ctx context.Context, s removal.Store, x *Rewritten) (amended bool, _ error) {
+	plan, errPlan := x.plan()
+	head, err := w.service.ledger.State().Head(w.own.ID)
+	if err := errors.Join(errPlan, err); err != nil {
+		return false, err
+	}
+	if head.GetSequence() != x.Sequence {
+		if amended, err = removal.Amend(ctx, s, plan); err != nil {
+			return false, err
+		}
+	}
+
+	x.setSurplus(plan)
+	return amended, removal.Check(ctx, s, x.Paths, plan)
+}
+
+// keepAmended registers the new index files of a plan. Its sequence stays, and so nobody waits for them: packs give an index again.
+func (w *Rewriter) keepAmended(ctx context.Context, r Removal, x *Rewritten) error {
+	if _, err := w.register(ctx, r, nil); err != nil {
+		return err
+	}
+	return datadir.SaveProgress(w.service.cfg, datadir.RemovalPlans, r.progressName(w.own.ID), x)
 }
 
 // register has the files registered that a repository gained, and returns the number of the newest manifest.

@@ -48,7 +48,7 @@ func (k *Repositories) DeletedNames(ctx context.Context, id string, set manifest
 // What its snapshots need of them is salvaged first, into files that [Service.Salvage] registers. Released files stay for that call if
 // it has to give records a new snapshot.
 func (k *Repositories) DropReplaced(ctx context.Context, id string, files volumes.Files, set manifest.Set, goes func(chunkstore.Name) bool) (err error) {
-	s, done, err := k.removalStore(id, files, set)
+	s, done, err := k.removalStore(ctx, id, files, set)
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (w *Rewriter) saveStranded(ctx context.Context, s removal.Store) ([]*strand
 // what was salvaged, so that the holders fetch it. After a crash, the released files have to be brought again.
 func (s *Service) Salvage(ctx context.Context, id string) (salvaged bool, err error) {
 	err = s.Rewrite(ctx, id, func(w *Rewriter) (err error) {
-		store, done, err := w.store()
+		store, done, err := w.store(ctx)
 		if err != nil {
 			return err
 		}

@@ -3,14 +3,20 @@ package storage
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"slices"
 
+	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
+	"dengbei/node/internal/store/volumes"
+	"dengbei/node/rpc"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -63,7 +69,55 @@ func (k *Repositories) registeredList(ctx context.Context, repo *repository.Repo
 		}
 		repo = other.Repo
 	}
+	return readItemList(ctx, repo, snapshot, rec, root)
+}
 
+// RegisteredItems returns the files of each item in a record's list. If the order that has replaced the list's snapshot is lost, it
+// reads an earlier form of that snapshot.
+func (k *Repositories) RegisteredItems(ctx context.Context, rec *registrypb.Record) ([]*item.Item, error) {
+	root, err := k.ledger.State().ItemRootOf(rec.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	own, err := k.Readable(ctx, root.GetRepository())
+	if err != nil {
+		return nil, err
+	}
+	return k.itemsIn(ctx, own.Repo, own.Files, rec, root)
+}
+
+func (k *Repositories) itemsIn(ctx context.Context, repo *repository.Repository, files volumes.Files, rec *registrypb.Record, root *registrypb.ItemRoot) (
+	[]*item.Item, error) {
+	orders, err := k.ledger.State().Releases(root.GetRepository())
+	if err != nil {
+		return nil, err
+	}
+	forms := []string{root.GetSnapshot()}
+	for _, x := range slices.Backward(orders) {
+		for _, m := range x.GetMoved() {
+			if slices.Contains(forms, m.GetTo()) {
+				forms = append(forms, m.GetFrom())
+			}
+		}
+	}
+
+	failed := fs.ErrNotExist
+	for _, form := range forms {
+		name, _ := chunkstore.ParseName("snapshots/" + form) // the registry has checked its form
+		if _, err := files.Stat(name); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		_, items, err := readItemList(ctx, repo, name.ID, rec, root)
+		if err == nil || isUnreached(ctx, err) {
+			return items, err
+		}
+		failed = err
+	}
+	return nil, fmt.Errorf("item list of %s: %w: %w", rec.GetNumber(), failed, rpc.ErrLost)
+}
+
+func readItemList(ctx context.Context, repo *repository.Repository, snapshot digest.Digest, rec *registrypb.Record, root *registrypb.ItemRoot) (
+	text []byte, items []*item.Item, _ error) {
 	f, err := restore.OpenFile(ctx, repo, snapshot, snapshotpath.ItemListOf(rec))
 	if err != nil {
 		return nil, nil, err

@@ -32,14 +32,21 @@ func (k *Repositories) Withheld(id string) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
+	return k.missedBy(id, orders, history)
+}
 
+// missed reports whether a file of a repository was lost when an order was given. The registry does not date a loss, so every order about
+// another repository counts.
+func missed(id string, x *registrypb.Release, f *registrypb.LostFile) bool {
+	foundBefore := f.GetFoundSequence() != 0 && f.GetFoundSequence() < x.GetManifestSequence()
+	return x.GetRepository() != id || x.GetManifestSequence() > f.GetSequence() && !foundBefore
+}
+
+// missedBy returns the names of the packs and index files that some orders could not reach because of some losses.
+func (k *Repositories) missedBy(id string, orders []*registrypb.Release, losses []*registrypb.LostFile) (map[string]bool, error) {
 	names := map[string]bool{}
-	for _, f := range history {
-		// The registry does not date a loss, so every order about another repository counts as later.
-		later := func(x *registrypb.Release) bool {
-			return x.GetRepository() != id || x.GetManifestSequence() > f.GetSequence()
-		}
-		if !slices.ContainsFunc(orders, later) {
+	for _, f := range losses {
+		if !slices.ContainsFunc(orders, func(x *registrypb.Release) bool { return missed(id, x, f) }) {
 			continue
 		}
 		if isPack(f.GetName()) || strings.HasPrefix(f.GetName(), "index/") { // which may name packs that the order has deleted
@@ -152,7 +159,7 @@ func (w *Rewriter) dropWithheld(ctx context.Context) error {
 // destroyed record back, and neither registers nor deletes anything. The caller keeps the repository's writers away.
 func (k *Repositories) SalvageOthers(ctx context.Context, id string, files volumes.Files, set manifest.Set, stays func(chunkstore.Name) bool) (
 	_ []chunkstore.Name, err error) {
-	s, done, err := k.removalStore(id, files, set)
+	s, done, err := k.removalStore(ctx, id, files, set)
 	if err != nil {
 		return nil, err
 	}
