@@ -195,3 +195,24 @@ func TestLostManifestAlarmsOnlyADecidedDeletion(t *testing.T) {
 		t.Errorf("a decided deletion = %v, with the alarms %q; want the loss in both", err, fixture.AlarmTexts(&w.alarms))
 	}
 }
+
+func TestHolderThatStillFetchesAReplacementRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	old, _ := w.holder.onDisk(t, fixture.Owned)
+	w.orderOnly(t, w.another)
+	fixture.Must(t, w.base.Storage.FollowAll(t.Context()))
+	w.fetch(t)
+
+	all, _ := w.holder.onDisk(t, fixture.Owned)
+	written := slices.DeleteFunc(all, func(name string) bool { return slices.Contains(old, name) })
+	fixture.Must(t, os.Remove(w.holder.pathOf(t, fixture.Owned, written[0])))
+	err := w.holder.base.Storage.FollowAll(t.Context())
+	if !errors.Is(err, rpc.ErrUndeleted) || w.holder.hasAlarm(alarm.Undeleted) || !w.hasText(t, w.holder.repositoryDir(), doomedText) {
+		t.Fatalf("without %s: %v, alarms %q; want it to wait without an alarm", written[0], err, fixture.AlarmTexts(&w.holder.alarms))
+	}
+
+	w.repair(t, w.holder)
+	w.settle(t)
+	w.wantNowhere(t, doomedText)
+}

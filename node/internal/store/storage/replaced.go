@@ -127,10 +127,17 @@ func (k *Repositories) checkReplaced(ctx context.Context, files volumes.Files, x
 		return unsoundFile{suspect{id, f.Name}, err}
 	}
 	err = set.CheckReplaced(rewrites, func(f manifest.File) error { return check(f, false) }, func(f manifest.File) error { return check(f, true) })
-	if err != nil {
-		return k.stalled(ctx, id, fmt.Errorf("order %d: %w: %w", x.GetManifestSequence(), err, errUnreplaced))
+	if err == nil {
+		return nil
 	}
-	return nil
+
+	// A holder fetches a missing file by itself, as after a rollback, and its incomplete copy has an alarm of its own.
+	f, atHolder := errors.AsType[unsoundFile](err)
+	err = fmt.Errorf("order %d: %w: %w", x.GetManifestSequence(), err, errUnreplaced)
+	if atHolder && errors.Is(f.error, fs.ErrNotExist) {
+		return err
+	}
+	return k.stalled(ctx, id, err)
 }
 
 // rewritesBefore returns the rewrites since the order before x, and the one that x names. Earlier ones were read for earlier orders.
