@@ -18,6 +18,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
 	"dengbei/replication/manifest"
 )
 
@@ -295,4 +296,87 @@ func TestGuardOfALoneCentre(t *testing.T) {
 	if d := w.Destroyed(t, w.Expired(t, "goes")...); d.GetDestroyed() != 1 {
 		t.Errorf("the disposal is %v; want it done, as there is nobody to ask", d)
 	}
+}
+
+// Both records lie in one pack, so each order makes the other's plan void.
+func TestAgreementOutlastsAnotherDeletionInItsRepository(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	w := newGuardedNetwork(t)
+	records := w.Expired(t, "first", "second", "stays")
+	_, first := w.disposal(t, records[0])
+	_, second := w.disposal(t, records[1])
+	ask := func(release func() error) error {
+		for range 2 { // the first attempt may wait for the holder
+			if err := release(); err != nil {
+				return err
+			}
+			w.settle(t)
+		}
+		return nil
+	}
+	for _, release := range []func() error{first, second} {
+		if err := ask(release); !errors.Is(err, storage.ErrAwaitsPerson) {
+			t.Fatalf("release: %v; want it to wait for the guardian", err)
+		}
+		w.agree()
+	}
+
+	// No more than twice the amount goes under that agreement.
+	large := w.Expired(t, largeText(1, "a"), largeText(2, "b"), largeText(3, "c"), largeText(4, "d"), largeText(5, "e"))
+	fixture.Must(t, ask(first))
+	all, _ := w.onDisk(t, fixture.Owned)
+	greedy := w.agreedOrder(records[1])
+	if err := w.order(greedy, all, nil); !errors.Is(err, storage.ErrAwaitsPerson) {
+		t.Fatalf("all files under the second agreement: %v; want the guardian asked", err)
+	}
+
+	fixture.Must(t, ask(second))
+	for _, rec := range records[:2] {
+		if w.current(t, rec).GetDestroyedAtMillis() == 0 {
+			t.Errorf("%s is not destroyed", rec.GetNumber())
+		}
+	}
+	w.wantCopies(t, records[2], 1)
+	w.wantCopies(t, large[0], 1)
+	if open, err := w.holder.base.Storage.Requests(); err != nil || len(open) > 0 {
+		t.Errorf("the guardian has the requests %v, %v; want none", open, err)
+	}
+}
+
+// agreedOrder returns an order that names a record, under the appraisal that lists it.
+func (w *guardedNetwork) agreedOrder(rec *registrypb.Record) *registrypb.ReleaseRecords {
+	t, state := w.t, w.ledger.State()
+	all, err := state.Disposals("330000")
+	fixture.Must(t, err)
+	i := slices.IndexFunc(all, func(d *registrypb.Disposal) bool { return d.GetAppraisal().GetRecords()[0].GetSeq() == rec.GetSeq() })
+
+	c, err := w.services.Preservation.Witnessed(w.Caller(t, "deputy", identity.Registrar), []string{"甲", "乙"})
+	fixture.Must(t, err)
+	signature, err := w.keys.SignNow(state, func(origin string) []byte { return tlog.DestructionStatement(origin, rec.GetNumber(), rec.GetSeq()) })
+	fixture.Must(t, err)
+	c.Id, c.Terms = all[i].GetAppraisal().GetId(), &registrypb.OrderTerms{}
+	c.Records = []*registrypb.ReleasedRecord{{Seq: rec.GetSeq(), Signature: signature}}
+	return c
+}
+
+func TestGuardianIsAskedForTheRepetitionOfAPurge(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	w := newGuardedNetwork(t)
+	records := w.Expired(t, doomedText, "stays")
+	putBack := w.putBackAll(t)
+	w.purge(records[0], "deputy")
+	w.agree()
+	w.orderPurges()
+	w.wantNowhere(t, doomedText)
+	putBack()
+
+	if w.reclaim(t); !w.request().GetAgain() {
+		t.Errorf("the request %v does not say that the purge was carried out before", w.request())
+	}
+	w.agree()
+	w.followLosses(t)
+	w.wantNowhere(t, doomedText)
+	w.wantCopies(t, records[1], 1)
 }

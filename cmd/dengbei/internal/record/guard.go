@@ -47,6 +47,7 @@ type deletionRequestView struct {
 	RewrittenBytes  uint64   `json:"rewritten_bytes"`
 	RepositoryBytes uint64   `json:"repository_bytes"`
 	Excessive       bool     `json:"excessive"`
+	Again           bool     `json:"again,omitempty"`
 }
 
 type waitingOrdersView struct {
@@ -74,7 +75,7 @@ func guardsOf(r *nodepb.GuardsReply) (v guardsView) {
 		v.Requests = append(v.Requests, deletionRequestView{
 			ID: x.GetId(), Centre: x.GetCentre(), Reason: cmp.Or(sayIf(x.GetPurge(), "purge"), "disposal"), Repository: x.GetRepository(),
 			Records: x.GetRecords(), ItemRecords: x.GetItemRecords(), RecordBytes: x.GetRecordBytes(), Files: x.GetFiles(), Bytes: x.GetSizeBytes(),
-			RewrittenBytes: x.GetRewrittenBytes(), RepositoryBytes: x.GetRepositoryBytes(), Excessive: x.GetExcessive(),
+			RewrittenBytes: x.GetRewrittenBytes(), RepositoryBytes: x.GetRepositoryBytes(), Excessive: x.GetExcessive(), Again: x.GetAgain(),
 		})
 	}
 	for _, w := range r.GetOrders() {
@@ -111,6 +112,7 @@ func (v guardsView) text(w io.Writer) {
 	line("  copies of its audit log at", strings.Join(v.AuditLog, ", "))
 	for _, x := range v.Requests {
 		line(x.Reason+" by "+x.Centre, x.ID)
+		line("  ordered again", sayIf(x.Again, "it was carried out before, and files from that time have turned up"))
 		line("  records", strings.Join(x.Records, ", "))
 		line("  items of", strings.Join(x.ItemRecords, ", "))
 		line("  their size", sayIf(x.RecordBytes > 0, term.ByteCount(x.RecordBytes)))

@@ -132,6 +132,9 @@ func (r *Request) deletionRequest() error {
 	if x.GetExcessive() {
 		s.Mood, s.Text = bad, []string{r.Text("guard.excessive")}
 	}
+	if x.GetAgain() {
+		s.Text = append(s.Text, r.Text("guard.again"))
+	}
 	r.fact(s, "column.centre", r.Centre(x.GetCentre()))
 	r.fact(s, "guard.kind", r.deletionKind(x))
 	r.fact(s, "guard.records", r.list(x.GetRecords()))

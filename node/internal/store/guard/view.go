@@ -156,7 +156,8 @@ func (s *Service) Alarms() (all []error, _ error) {
 	requests, errRequests := s.c.Storage.Requests()
 	asking := map[string]bool{}
 	for _, r := range requests {
-		if !r.GetPurge() && !asking[r.GetCentre()] {
+		hasOwnAlarm := r.GetPurge() && !r.GetAgain()
+		if !hasOwnAlarm && !asking[r.GetCentre()] {
 			all, asking[r.GetCentre()] = append(all, message.New("deletion.asked", "centre", r.GetCentre())), true
 		}
 	}

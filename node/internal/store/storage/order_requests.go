@@ -132,9 +132,16 @@ func (s *Service) agreedBy(c *registrypb.ReleaseRecords, document []byte) (strin
 	}
 	s.requesting.Lock()
 	defer s.requesting.Unlock()
-	all, err := s.Requests()
-	if err != nil || slices.ContainsFunc(all, func(x *nodepb.DeletionRequest) bool { return x.GetId() == r.GetId() }) {
+	all, agreed, err := s.pendingRequests()
+	if err != nil {
 		return "", err
+	}
+	if d, err := s.earlierAgreement(r, all, agreed); err != nil || d != nil {
+		return d.GetOfficer(), errors.Join(err, s.Objection(r.GetCentre(), r.GetOrder()))
+	}
+
+	if slices.ContainsFunc(all, func(x *nodepb.DeletionRequest) bool { return x.GetId() == r.GetId() }) {
+		return "", nil
 	}
 	all = slices.DeleteFunc(all, func(x *nodepb.DeletionRequest) bool { // its plan was made anew
 		return bytes.Equal(x.GetOrder(), r.GetOrder()) && x.GetRepository() == r.GetRepository()
@@ -142,7 +149,34 @@ func (s *Service) agreedBy(c *registrypb.ReleaseRecords, document []byte) (strin
 	if len(slices.DeleteFunc(slices.Clone(all), func(x *nodepb.DeletionRequest) bool { return x.GetCentre() != r.GetCentre() })) >= maxRequests {
 		return "", message.New("deletion.too_many", "centre", r.GetCentre()).Wrap(rpc.ErrState)
 	}
-	return "", s.requestsFile().Save(requestFile{append(all, r)})
+	return "", s.requestsFile().Save(requestFile{append(slices.Concat(agreed, all), r)})
+}
+
+// earlierAgreement returns the agreement to a request whose plan another disposal or purge in its repository has overtaken, or nil.
+// The new plan has other files, with those that the other one has stored anew. A person sees only records and amounts, so she is asked
+// again only if these differ.
+func (s *Service) earlierAgreement(r *nodepb.DeletionRequest, open, agreed []*nodepb.DeletionRequest) (*registrypb.GuardStep, error) {
+	isRival := func(x *nodepb.DeletionRequest) bool {
+		return x.GetRepository() == r.GetRepository() && !bytes.Equal(x.GetOrder(), r.GetOrder())
+	}
+	hasOvertaken := func(x *registrypb.Release) bool { return IsDestruction(x) && !bytes.Equal(x.GetId(), r.GetOrder()) }
+
+	for _, x := range agreed {
+		sameOrder := x.GetRepository() == r.GetRepository() && bytes.Equal(x.GetOrder(), r.GetOrder()) && x.GetAgain() == r.GetAgain()
+		sameRecords := slices.Equal(x.GetRecords(), r.GetRecords()) && slices.Equal(x.GetItemRecords(), r.GetItemRecords())
+		if !sameOrder || !sameRecords || r.GetSizeBytes() > 2*x.GetSizeBytes()+overheadBytes {
+			continue
+		}
+
+		since, err := s.ledger.State().ReleasesAfter(x.GetRepository(), x.GetAfter())
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(since, hasOvertaken) || slices.ContainsFunc(slices.Concat(open, agreed), isRival) {
+			return s.decisionOn(x)
+		}
+	}
+	return nil, nil
 }
 
 type requestFile struct {
@@ -174,6 +208,7 @@ func (s *Service) measure(c *registrypb.ReleaseRecords, document []byte) (*nodep
 	r := &nodepb.DeletionRequest{
 		Id: scopeOf(network.GetOrigin(), c, doc), Centre: c.GetAuthority(), Order: c.GetId(), Repository: id,
 		Purge: c.GetTerms().GetPurge() != nil, Purged: c.GetTerms().GetPurge().GetSeq(), AskedAtMillis: askedAt,
+		After: head.GetSequence(), Again: registry.OrderedAgain(c.GetTerms()),
 		Files: uint64(len(doc.Released)), SizeBytes: uint64(doc.ReleasedBytes), RepositoryFiles: head.GetFiles(), RepositoryBytes: head.GetSizeBytes(),
 	}
 	if m, err := state.Manifest(id, c.GetRewritten()); err == nil && m.GetSnapshot() == "" {
@@ -219,31 +254,51 @@ func (s *Service) decisionOn(r *nodepb.DeletionRequest) (*registrypb.GuardStep, 
 }
 
 // Requests returns the orders that wait for an officer here, oldest first.
-func (s *Service) Requests() (open []*nodepb.DeletionRequest, _ error) {
-	file, err := s.requestsFile().Load()
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range file.Requests {
-		if waits, err := s.isOpen(r); err != nil && !errors.Is(err, registry.ErrNotFound) {
-			return nil, err
-		} else if waits && err == nil {
-			open = append(open, r)
-		}
-	}
-	return open, nil
+func (s *Service) Requests() ([]*nodepb.DeletionRequest, error) {
+	open, _, err := s.pendingRequests()
+	return open, err
 }
 
-func (s *Service) isOpen(r *nodepb.DeletionRequest) (bool, error) {
+// pendingRequests returns those whose order may still come: the ones that wait for an officer, and the ones to which one has agreed.
+func (s *Service) pendingRequests() (open, agreed []*nodepb.DeletionRequest, _ error) {
+	file, err := s.requestsFile().Load()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, r := range file.Requests {
+		pending, err := s.isPending(r)
+		if errors.Is(err, registry.ErrNotFound) || err == nil && !pending {
+			continue
+		}
+		decision, errDecision := s.decisionOn(r)
+		switch err := errors.Join(err, errDecision); {
+		case err != nil:
+			return nil, nil, err
+		case decision == nil:
+			open = append(open, r)
+		case decision.GetKind() == registrypb.GuardStep_AGREE:
+			agreed = append(agreed, r)
+		}
+	}
+	return open, agreed, nil
+}
+
+func (s *Service) isPending(r *nodepb.DeletionRequest) (bool, error) {
 	state := s.ledger.State()
 	g, errGuard := state.Guard(r.GetCentre())
-	decision, err := s.decisionOn(r)
-	if err = errors.Join(errGuard, err); err != nil || decision != nil || !registry.Guarded(g) || r.GetAskedAtMillis() <= g.GetRevokedAtMillis() {
+	since, err := state.ReleasesAfter(r.GetRepository(), r.GetAfter())
+	if err = errors.Join(errGuard, err); err != nil || !registry.Guarded(g) || r.GetAskedAtMillis() <= g.GetRevokedAtMillis() {
 		return false, err
 	}
+	if slices.ContainsFunc(since, func(x *registrypb.Release) bool { return bytes.Equal(x.GetId(), r.GetOrder()) }) {
+		return false, nil
+	}
+
 	if r.GetPurge() {
 		p, err := state.Purge(r.GetPurged())
-		return bytes.Equal(p.GetBlock().GetId(), r.GetOrder()) && p.GetUnblocking() == nil && p.GetPurgedAtMillis() == 0, err
+		unfinished := p.GetPurgedAtMillis() == 0 || r.GetAgain()
+		return bytes.Equal(p.GetBlock().GetId(), r.GetOrder()) && p.GetUnblocking() == nil && unfinished, err
 	}
 	d, err := state.Disposal(r.GetCentre(), r.GetOrder())
 	return d.GetStopped() == nil, err
