@@ -36,6 +36,7 @@ func whoHasACopy() question {
 			"node/internal/store/loss/holders.go":             "who may have files",
 			"node/internal/store/orderhandoff/document.go":    "what has this centre signed",
 			"node/internal/store/storage/holdings.go":         "what has this centre signed, and whom can it copy from",
+			"node/internal/store/storage/surplus_copy.go":     "what has this machine signed before it gave its copy up",
 			"node/internal/store/storage/borrowing.go":        "what has the caller signed",
 			"node/internal/network/offsite/seeding_holder.go": "has a drive arrived",
 			"node/internal/disaster/recovery/drill_report.go": "when was a backup first copied",
