@@ -8,6 +8,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -111,7 +112,7 @@ func (s *Service) follow(purges []*registrypb.Purge) error {
 			if err != nil {
 				return err
 			}
-			if b.listed, err = s.ListsOf(orders[len(orders)-1]); err != nil {
+			if b.listed, err = s.ListsOf(storage.NamingOrder(orders)); err != nil {
 				return err
 			}
 		}

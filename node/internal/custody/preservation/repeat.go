@@ -202,9 +202,6 @@ func (d *Destruction) orderFrom(w *storage.Rewriter, r *registrypb.Repository, f
 	c = &registrypb.ReleaseRecords{Id: d.ID, Sealed: first.GetSealed(), Rewritten: plan.Sequence, Terms: terms}
 	if purge := first.GetTerms().GetPurge(); purge != nil {
 		terms.Purge = &registrypb.PurgeTerms{Seq: purge.GetSeq()}
-		if c.Sealed, err = d.Service.sealedOfPurge(purge.GetSeq()); err != nil {
-			return nil, err
-		}
 	}
 
 	c.Moved, err = w.Moved(plan)
@@ -212,22 +209,6 @@ func (d *Destruction) orderFrom(w *storage.Rewriter, r *registrypb.Repository, f
 		return nil, err
 	}
 	return c, d.Service.SealOpen(c, d.open)
-}
-
-// sealedOfPurge returns the sealed values of the order that has named a purged record. They say which submissions stay withheld, and are
-// read from the purge's newest order, so each later one must have them.
-func (s *Service) sealedOfPurge(seq uint64) ([]byte, error) {
-	p, err := s.ledger.State().Purge(seq)
-	if err != nil {
-		return nil, err
-	}
-	orders, err := s.ledger.State().PurgeOrders(p)
-	for _, x := range orders {
-		if len(x.GetRecords()) > 0 {
-			return x.GetSealed(), nil
-		}
-	}
-	return nil, cmp.Or(err, registry.ErrDisposalWaits) // the purge still has its last order to give
 }
 
 // releasedBy returns the files that an order which is given again deletes, ascending.

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/registry"
@@ -210,7 +211,7 @@ func (e *eraser) search(ctx context.Context, p *registrypb.Purge) error {
 	if err != nil {
 		return err
 	}
-	if err := e.c.Remains.Search(ctx, orders[len(orders)-1]); !ledger.Waits(err) {
+	if err := e.c.Remains.Search(ctx, storage.NamingOrder(orders)); !ledger.Waits(err) {
 		return err
 	}
 	return nil

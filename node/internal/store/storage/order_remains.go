@@ -33,6 +33,14 @@ func OrderedRecords(x *registrypb.Release) []uint64 {
 	return seqs
 }
 
+// NamingOrder returns the one of a purge's orders that names its record, or nil. Repeated and late ones follow it.
+func NamingOrder(orders []*registrypb.Release) *registrypb.Release {
+	if i := slices.IndexFunc(orders, func(x *registrypb.Release) bool { return len(x.GetRecords()) > 0 }); i >= 0 {
+		return orders[i]
+	}
+	return nil
+}
+
 // StoredSince returns when the first of some records was received, 0 if there are none.
 func StoredSince(state *registry.State, seqs []uint64) (millis int64, _ error) {
 	if len(seqs) == 0 {
