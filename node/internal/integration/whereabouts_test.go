@@ -100,8 +100,10 @@ func TestCarrierOfAnEarlierDisposalIsListedOnlyForACommonFile(t *testing.T) {
 		c.Catalogued(t)
 
 		c.Destroyed(t, early...)
-		if got := c.Destroyed(t, late...).GetReleases()[0].GetCarriers(); !slices.Equal(got, want) {
-			t.Errorf("the disposal of %q lists the carriers %v; want %v", second, got, want)
+		order := c.Destroyed(t, late...).GetReleases()[0]
+		got, notes := order.GetCarriers(), order.GetCarrierNotes()
+		if !slices.Equal(got, want) || slices.ContainsFunc(notes, (*nodepb.CarrierNote).GetUncertain) != (want != nil) {
+			t.Errorf("the disposal of %q lists the carriers %v, with %v; want %v, as uncertain", second, got, notes, want)
 		}
 	}
 }

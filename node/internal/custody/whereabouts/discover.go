@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -33,19 +34,27 @@ func (s *Service) media(ctx context.Context, order *registrypb.Release) (facts [
 	if err != nil || len(all.Entries()) == 0 {
 		return nil, err
 	}
-	from, err := s.ownContentFrom(order)
+	first, err := firstManifest(s.c.Ledger.State(), order)
 	if err != nil {
 		return nil, err
 	}
-	affected, err := s.c.Offsite.AffectedCarriers(ctx, all, order, from)
+	shares, err := s.mayShareFiles(order)
+	if err != nil {
+		return nil, err
+	}
+	affected, err := s.c.Offsite.AffectedCarriers(ctx, all, order, first)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, a := range affected {
-		finding := Has
-		if a.Uncertain {
-			finding = MayHave
+		if a.Evidence == offsite.OlderPacks && !shares {
+			continue
+		}
+
+		finding := MayHave
+		if a.Evidence == offsite.Traced {
+			finding = Has
 		}
 		place := strings.TrimSpace(strings.ToUpper(a.Set) + " " + a.Place)
 		facts = append(facts, fact{Kind: kindMedium, Subject: s.identity(a.Entry), Value: string(finding), Number: a.Number, Place: place})
@@ -64,22 +73,22 @@ const (
 	SealedUnsearched = "unsearched" // repositories that could not be searched in full for those
 )
 
-// ownContentFrom returns the manifest before which no earlier order has deleted a pack with a file of an order's records, or 0 if that is
-// not known. A record can have files in older packs, but each disposal has sealed which records kept one of its files.
-func (s *Service) ownContentFrom(order *registrypb.Release) (uint64, error) {
+// mayShareFiles reports whether an earlier order may have destroyed a file that an order's records have too. Each disposal has sealed which
+// records kept one of its files.
+func (s *Service) mayShareFiles(order *registrypb.Release) (bool, error) {
 	state := s.c.Ledger.State()
 	var numbers []string
 	for _, seq := range storage.OrderedRecords(order) {
 		rec, err := state.RecordBySeq(seq)
 		if err != nil {
-			return 0, err
+			return false, err
 		}
 		numbers = append(numbers, rec.GetNumber())
 	}
 
 	all, err := state.Releases(order.GetRepository())
 	if err != nil {
-		return 0, err
+		return false, err
 	}
 	for _, earlier := range all {
 		if earlier.GetManifestSequence() >= order.GetManifestSequence() {
@@ -89,10 +98,10 @@ func (s *Service) ownContentFrom(order *registrypb.Release) (uint64, error) {
 		keptBy, compared := hidden.Fields[SealedKeptBy]
 		shares := slices.ContainsFunc(strings.Fields(keptBy), func(number string) bool { return slices.Contains(numbers, number) })
 		if !compared || shares || hidden.Fields[SealedUnsearched] != "" {
-			return 0, nil
+			return true, nil
 		}
 	}
-	return firstManifest(state, order)
+	return false, nil
 }
 
 // reportDelay is how long after an order a carrier with its content may be reported: writing one takes hours, and clocks differ.

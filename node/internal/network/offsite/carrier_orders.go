@@ -171,23 +171,33 @@ func (s *Service) mediumHas(e *carrier.Entry, x *registrypb.Release) bool {
 		(slices.ContainsFunc(x.GetRecords(), has) || e.Kind == carrier.Readable && slices.ContainsFunc(x.GetItemRecords(), has))
 }
 
-// Affected is a carrier to which something was written that an order has destroyed.
+// Evidence says how a carrier is known to have something that an order has destroyed. A higher value is stronger.
+type Evidence int
+
+// The kinds of evidence.
+const (
+	OlderPacks Evidence = iota + 1 // it has packs of earlier orders from before the records came, and so at most files that they share
+	Guessed                        // the manifests cannot tell
+	Traced
+)
+
+// Affected is a carrier that an order concerns.
 type Affected struct {
 	*carrier.Entry
-	Uncertain bool // the manifests cannot tell whether it was
+	Evidence Evidence
 }
 
-// AffectedCarriers returns the carriers that an order concerns. A medium stands for its parts. The caller may know a manifest, from, before
-// which the packs that earlier orders have released had nothing of this one.
-func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, x *registrypb.Release, from uint64) (affected []Affected, _ error) {
-	sure := map[string]bool{} // by the number of each carrier that is concerned
+// AffectedCarriers returns the carriers to which something may have been written that an order has destroyed. A medium stands for its parts.
+// The manifest first has brought the first of the order's records; it is 0 if that is not known.
+func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, x *registrypb.Release, first uint64) (affected []Affected, _ error) {
+	evidence := map[string]Evidence{} // by number
 	for _, e := range all.Entries() {
 		lost, err := s.hasLostCopy(e, x)
 		if err != nil {
 			return nil, err
 		}
 		if lost || (e.Kind != "" && s.mediumHas(e, x)) {
-			sure[e.Number] = true
+			evidence[e.Number] = Traced
 			continue
 		}
 		if e.Repository != x.GetRepository() {
@@ -200,19 +210,28 @@ func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, 
 		}
 		number := cmp.Or(e.Contents.PartOf, e.Number)
 		for _, f := range files {
-			tooOld := f.order.GetManifestSequence() != x.GetManifestSequence() && f.at.Manifest < from
-			if !tooOld && f.isOn(e) {
-				sure[number] = sure[number] || !f.guessed
+			if f.isOn(e) {
+				evidence[number] = max(evidence[number], f.evidence(x, first))
 			}
 		}
 	}
 
 	for _, e := range all.Entries() {
-		if isSure, concerned := sure[e.Number]; concerned {
-			affected = append(affected, Affected{Entry: e, Uncertain: !isSure})
+		if evidence[e.Number] != 0 {
+			affected = append(affected, Affected{Entry: e, Evidence: evidence[e.Number]})
 		}
 	}
 	return affected, nil
+}
+
+func (f releasedFile) evidence(x *registrypb.Release, first uint64) Evidence {
+	switch {
+	case f.order.GetManifestSequence() != x.GetManifestSequence() && f.at.Manifest < first:
+		return OlderPacks
+	case f.guessed:
+		return Guessed
+	}
+	return Traced
 }
 
 // Outdated returns the numbers of the carriers that some disposal or purge wants destroyed.
