@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"dengbei/node/internal/accession/importreport"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/papers/reconciliation"
@@ -46,17 +47,27 @@ func (s *Service) report(ctx context.Context, t *task) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return signed, s.storeReport(ctx, t, signed)
+}
 
-	status := s.status(t)
-	if status.GetState() != "done" || !s.signer().MayStore() {
-		return signed, nil
+// storeReport keeps the report for the job while the registry cannot take it.
+func (s *Service) storeReport(ctx context.Context, t *task, signed []byte) error {
+	finish, status := t.current().finish(), s.status(t)
+	if finish == "" {
+		return nil
 	}
-	err = s.signer().Store(ctx, status, signed)
-	if errors.Is(err, registry.ErrTooLarge) {
+
+	var waiting []byte
+	switch err := s.signer().Store(ctx, status, signed); {
+	case ledger.Waits(err):
+		waiting = signed
+	case errors.Is(err, registry.ErrTooLarge):
 		s.c.Log.Warn("the report of an import is too large for the registry, and needs the plan", "import", t.id)
-		return signed, nil
+	case err != nil:
+		return err
 	}
-	return signed, err
+	t.note(func(p *progress) { p.reported = reportedFinish{finish, waiting} })
+	return nil
 }
 
 // storedReport returns nil while a record of the import is lost, since staff rely on the report when they remove the source.
@@ -79,19 +90,37 @@ func (p progress) finish() string {
 	return fmt.Sprint(p.Outcome.EndedAt.UnixMilli(), " ", totalsOf(p.plan.Summary()))
 }
 
+// reportedFinish is the last [progress.finish] for which a report was made or found.
+type reportedFinish struct {
+	finish  string
+	waiting []byte // that report, until the registry has it
+}
+
 // storeReports registers the report of each import that has finished, before later corrections and disposals change what it counts.
 func (s *Service) storeReports(ctx context.Context) error {
-	if s.c.Restricted() || !s.signer().MayStore() {
+	if s.c.Restricted() {
 		return nil
 	}
 
-	isDue := func(p progress) bool { return p.finish() != "" && p.finish() != p.reportedFinish }
+	isDue := func(p progress) bool {
+		finish := p.finish()
+		return finish != "" && (finish != p.reported.finish || p.reported.waiting != nil)
+	}
 	return s.each(ctx, isDue, func(ctx context.Context, t *task) error {
-		finish := t.current().finish()
-		if _, err := s.report(ctx, t); err != nil {
+		now := t.current()
+		if now.finish() == now.reported.finish {
+			return s.storeReport(ctx, t, now.reported.waiting)
+		}
+
+		if stored, err := s.storedReport(ctx, t); err != nil {
+			return err
+		} else if stored != nil {
+			t.note(func(p *progress) { p.reported = reportedFinish{finish: now.finish()} })
+			return nil
+		}
+		if _, err := s.report(ctx, t); !ledger.Waits(err) {
 			return err
 		}
-		t.note(func(p *progress) { p.reportedFinish = finish })
 		return nil
 	})
 }

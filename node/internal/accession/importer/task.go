@@ -110,8 +110,7 @@ type progress struct {
 	holds     int // calls that want the turn, or have it
 	discarded bool
 	excluded  bool // see [Service.excludeAll]
-
-	reportedFinish string // see [Service.storeReports]
+	reported  reportedFinish
 
 	why        error     // the last attempt has failed
 	waits      bool      // nothing was read since then

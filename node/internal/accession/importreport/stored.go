@@ -17,15 +17,6 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// MayStore reports whether every member's build can read a stored report.
-func (s Signer) MayStore() bool {
-	return s.Ledger.State().AdmitLevel(commandOf(&registrypb.ImportReport{})) == nil
-}
-
-func commandOf(report *registrypb.ImportReport) *registrypb.Command {
-	return &registrypb.Command{Kind: &registrypb.Command_PutImportReport{PutImportReport: report}}
-}
-
 // Store registers the signed report of a finished import, unless its two sides differ: a new plan may still explain that.
 func (s Signer) Store(ctx context.Context, finished *nodepb.ImportStatus, signed []byte) error {
 	report, err := reconciliation.Parse(signed)
@@ -51,7 +42,7 @@ func (s Signer) Store(ctx context.Context, finished *nodepb.ImportStatus, signed
 		return err
 	}
 
-	_, err = s.Ledger.ProposeOne(ctx, commandOf(stored))
+	_, err = s.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutImportReport{PutImportReport: stored}})
 	return err
 }
 
