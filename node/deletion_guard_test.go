@@ -380,3 +380,20 @@ func TestGuardianIsAskedForTheRepetitionOfAPurge(t *testing.T) {
 	w.wantNowhere(t, doomedText)
 	w.wantCopies(t, records[1], 1)
 }
+
+// The guardian gets as far as comparing its amounts only if the whole document has come.
+func TestGuardianGetsALongDocument(t *testing.T) {
+	t.Parallel()
+	w := newGuardedNetwork(t)
+	rec := w.Expired(t, "goes")[0]
+	w.DestructionOf(t, rec)
+	w.settle(t)
+	long, err := w.docs.PutBytes(fixture.Owned, w.longDocument(t))
+	fixture.Must(t, err)
+
+	files, _ := w.onDisk(t, fixture.Owned)
+	err = w.order(w.agreedOrder(rec), files, func(m *registrypb.Manifest) { m.Digest = long.Bytes() })
+	if !strings.Contains(fmt.Sprint(err), "other amounts") {
+		t.Errorf("an order with a long document of other files: %v", err)
+	}
+}

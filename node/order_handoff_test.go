@@ -228,12 +228,8 @@ func TestHolderKeepsOneDocumentAheadOfItsOrder(t *testing.T) {
 	}
 }
 
-func TestLongDocumentIsHandedOffInParts(t *testing.T) {
-	t.Parallel()
-	w := newOrderNetwork(t)
-	w.Expired(t, "stays")
-	holder := w.addHolder(t, "330100", 0)
-	w.fetch(t)
+// longDocument returns that of a next order which does not fit into a call. The repository does not have its files.
+func (w *orderNetwork) longDocument(t *testing.T) []byte {
 	files, _ := w.onDisk(t, fixture.Owned)
 	doc, _, err := manifest.Next(w.RegisteredFiles(t, w.Sound(t)), fixture.Owned, "", nil, files[:1])
 	fixture.Must(t, err)
@@ -246,6 +242,16 @@ func TestLongDocumentIsHandedOffInParts(t *testing.T) {
 	if err != nil || len(text) <= rpc.MaxMessageBytes {
 		t.Fatalf("the document has %d bytes, %v; want more than fit into a call", len(text), err)
 	}
+	return text
+}
+
+func TestLongDocumentIsHandedOffInParts(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	w.Expired(t, "stays")
+	holder := w.addHolder(t, "330100", 0)
+	w.fetch(t)
+	text := w.longDocument(t)
 
 	fixture.Must(t, orderhandoff.Send(t.Context(), w.dial, []string{holder.serverID}, text))
 	if kept, err := holder.docs.Get(fixture.Owned, digest.Of(text)); err != nil || !bytes.Equal(kept, text) {
