@@ -91,7 +91,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Imports: nodepb.NewImportsClient(n), Reviews: nodepb.NewReviewsClient(n), Seedings: nodepb.NewSeedingsClient(n),
 		Amendments: nodepb.NewAmendmentsClient(n), Recovery: nodepb.NewRecoveryClient(n), ImportChecks: nodepb.NewImportChecksClient(n),
 		ImportChanges: nodepb.NewImportChangesClient(n), ItemScans: nodepb.NewItemScansClient(n), Items: nodepb.NewItemsClient(n),
-		Disposals: nodepb.NewDisposalsClient(n), Rollbacks: nodepb.NewRollbacksClient(n),
+		Disposals: nodepb.NewDisposalsClient(n), Rollbacks: nodepb.NewRollbacksClient(n), Guards: nodepb.NewGuardsClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)

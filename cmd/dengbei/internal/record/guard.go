@@ -112,7 +112,7 @@ func (v guardsView) text(w io.Writer) {
 	line("  copies of its audit log at", strings.Join(v.AuditLog, ", "))
 	for _, x := range v.Requests {
 		line(x.Reason+" by "+x.Centre, x.ID)
-		line("  ordered again", sayIf(x.Again, "it was carried out before, and files from that time have turned up"))
+		line("  ordered again", sayIf(x.Again, "it was carried out before; files from that time are said to have turned up"))
 		line("  records", strings.Join(x.Records, ", "))
 		line("  items of", strings.Join(x.ItemRecords, ", "))
 		line("  their size", sayIf(x.RecordBytes > 0, term.ByteCount(x.RecordBytes)))
