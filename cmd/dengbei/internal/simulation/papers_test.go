@@ -51,7 +51,7 @@ func (w *world) isDue(p *paper) bool {
 	return p.text == "" || slices.ContainsFunc(p.records, w.touched.hasRecord)
 }
 
-// checkPapers prints papers again. Only a purge changes one: it takes the title out, and leaves the verdicts.
+// checkPapers prints papers again. Only a purge changes one: it takes the title out, and leaves the verdicts. One about a deletion may gain lines.
 func (w *world) checkPapers() {
 	for _, p := range filter(w.papers, w.isDue) {
 		purged := filter(p.records, func(r *record) bool { return r.purged })
@@ -67,6 +67,9 @@ func (w *world) checkPapers() {
 		if p.text == "" || len(purged) > p.purged && strings.Count(text, failed) == strings.Count(p.text, failed) {
 			p.text, p.purged = text, len(purged)
 		}
+		if isAboutDeletion := p.command == purgeCommand || p.command == destructionCommand; isAboutDeletion && onlyAdds(p.text, text) {
+			p.text = text
+		}
 		if text != p.text {
 			expect(false, "a paper prints as when it was signed", "%s %s\n%s", p.command, p.id, changedLines(p.text, text))
 		}
@@ -81,6 +84,19 @@ func (w *world) checkWithheld(p *paper) {
 			expect(!r.blocked || !strings.Contains(readFile(path), r.title), "no paper has a blocked title", "%s %s", p.command, p.id)
 		}
 	}
+}
+
+// onlyAdds reports whether a text has all lines of an earlier one, in their order.
+func onlyAdds(then, now string) bool {
+	rest := strings.Split(now, "\n")
+	for line := range strings.SplitSeq(then, "\n") {
+		at := slices.Index(rest, line)
+		if at < 0 {
+			return false
+		}
+		rest = rest[at+1:]
+	}
+	return true
 }
 
 // changedLines returns the lines that only one of two texts has.
