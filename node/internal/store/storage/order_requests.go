@@ -164,7 +164,8 @@ func (s *Service) earlierAgreement(r *nodepb.DeletionRequest, open, agreed []*no
 	for _, x := range agreed {
 		sameOrder := x.GetRepository() == r.GetRepository() && bytes.Equal(x.GetOrder(), r.GetOrder()) && x.GetAgain() == r.GetAgain()
 		sameRecords := slices.Equal(x.GetRecords(), r.GetRecords()) && slices.Equal(x.GetItemRecords(), r.GetItemRecords())
-		if !sameOrder || !sameRecords || r.GetSizeBytes() > 2*x.GetSizeBytes()+overheadBytes {
+		isLarger := r.GetSizeBytes() > 2*x.GetSizeBytes()+overheadBytes || r.GetExcessive() && !x.GetExcessive()
+		if !sameOrder || !sameRecords || isLarger {
 			continue
 		}
 
