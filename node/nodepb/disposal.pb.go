@@ -1421,7 +1421,7 @@ type PlaceSearch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // server ID
 	AtMillis      int64                  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
-	Places        []*SearchedPlace       `protobuf:"bytes,3,rep,name=places,proto3" json:"places,omitempty"`           // stores, by their paths in the data directory
+	Places        []*SearchedPlace       `protobuf:"bytes,3,rep,name=places,proto3" json:"places,omitempty"`           // stores, by their paths in the data directory; also descriptions, entries and server IDs
 	Submissions   []*SearchedPlace       `protobuf:"bytes,4,rep,name=submissions,proto3" json:"submissions,omitempty"` // that had one of the items, by their receipt numbers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1489,7 +1489,7 @@ func (x *PlaceSearch) GetSubmissions() []*SearchedPlace {
 type SearchedPlace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Outcome       string                 `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"` // clear, erased, found, unsearched or stays; of a submission also freed or registered
+	Outcome       string                 `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"` // clear, erased, found, unsearched or stays; of a submission also freed or registered; of an earlier server, former
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
