@@ -147,6 +147,25 @@ func (c leftovers) wantLine(paper, outcome, name string) {
 
 func receiptOf(id digest.Digest) string { return intake.ReceiptNumber(id.Hex()) }
 
+func TestAReturnedBatchWhoseFilesWereAllMadeAnewIsNamed(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newLeftovers(t, threeItems())
+	blurred := map[string]string{"A.txt": "三号高地，模糊", "B.txt": "周一开会，模糊", "C.txt": "当夜无事，模糊"}
+	remade, other := c.returned(withChanges(blurred)), c.returned(map[string]string{"A.txt": "另一份文件"})
+
+	c.purgeFirstItem()
+	if title, report := c.shows(remade); title || report {
+		t.Errorf("after the purge, its title is shown: %t, and its report: %t", title, report)
+	}
+	c.wantLine(c.report(), "found", receiptOf(remade))
+	wantEqual(t, "one with only the path is named", strings.Contains(c.report(), receiptOf(other)), false)
+
+	must(t, c.decide(remade, "refuse"))
+	c.searchAgain()
+	wantEqual(t, "the files with its text", fmt.Sprint(c.filesWith("三号高地")), "[]")
+}
+
 func TestABlockWithholdsSubmissionsWithItsItemAndDeletesNothing(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

@@ -44,6 +44,7 @@ type content struct {
 	// All files of the records. Catalogues and the like are no item's content: many deliveries have the same bagit.txt.
 	recordFiles map[digest.Digest]bool
 	recordPaths map[string]bool
+	titles      map[string]bool // of the records
 
 	units     map[string]bool
 	corrected map[digest.Digest]bool // the submissions that the records' own have corrected; true if they go whatever they have
@@ -69,6 +70,7 @@ func (s *Service) contentOf(ctx context.Context, losses ...Loss) *content {
 	c := &content{
 		files: map[digest.Digest]bool{}, codes: map[importplan.Key]bool{}, sizes: map[int64]bool{}, recordFiles: map[digest.Digest]bool{},
 		paths: map[string]bool{}, recordPaths: map[string]bool{}, units: map[string]bool{}, corrected: map[digest.Digest]bool{},
+		titles: map[string]bool{},
 	}
 
 	for _, loss := range losses {
@@ -101,6 +103,7 @@ func (s *Service) addRecord(ctx context.Context, c *content, loss Loss) error {
 		return err
 	}
 
+	c.titles[record.Title] = true
 	byPath := map[string]digest.Digest{}
 	for _, f := range record.Files {
 		byPath[f.Path], c.recordFiles[f.SHA256], c.recordPaths[f.Path] = f.SHA256, true, true

@@ -17,9 +17,20 @@ import (
 type likeness struct {
 	hasFile      bool // of an item that goes
 	hasNeighbour bool // a file of another item of its record
-	hasName      bool // the code of an item that goes, or the path of one of its files
+	hasCode      bool // of an item that goes
+	hasPath      bool // of one of its files
+	hasTitle     bool // of its record
 
+	hasOtherCode    bool // than the records have
 	hasOtherContent bool // which the records have in no version
+}
+
+// mayBeRemade reports whether a submission of the item's unit may have it in files that were all made anew since.
+func (like likeness) mayBeRemade(sub *intake.Summary) bool {
+	if like.hasCode {
+		return like.hasPath || !like.hasOtherCode
+	}
+	return like.hasPath && like.hasTitle && !like.hasOtherCode && isTurnedDown(sub) // each export of a series has the same path
 }
 
 // fateOf returns what an order for some content does to a submission, or "" if that has nothing of it. With an error, the answer goes
@@ -30,13 +41,14 @@ func (s *Service) fateOf(ctx context.Context, c *content, sub *intake.Summary, u
 	sameUnit := c.units[sub.Registrant]
 
 	// A name alone proves nothing, since many units number their records from 1.
-	hasItem := like.hasFile || sameUnit && like.hasName && (like.hasNeighbour || corrected)
+	hasItem := like.hasFile || sameUnit && (like.hasCode || like.hasPath) && (like.hasNeighbour || corrected)
+	isProven := hasItem || goesAnyway
 	switch {
-	case !hasItem && !goesAnyway:
+	case !isProven && !(sameUnit && like.mayBeRemade(sub)):
 		return "", err
 	case !isTurnedDown(sub):
 		return free, err
-	case corrected, sameUnit && !like.hasOtherContent && err == nil:
+	case corrected, isProven && sameUnit && !like.hasOtherContent && err == nil:
 		return erase, err
 	case sub.Freed && !c.purge: // a disposal leaves descriptions, as it leaves that of the record
 		return "", err
@@ -64,13 +76,14 @@ func (s *Service) compare(ctx context.Context, c *content, summary *intake.Summa
 			err = failed
 		}
 
+		like.hasTitle = like.hasTitle || c.titles[sub.Records[n].Title]
 		for _, f := range sub.Records[n].Files {
 			err = errors.Join(err, c.recognise(f.Path, f.SHA256))
 
 			// Under the same path, a catalogue is an earlier version. An item's file is one only if the codes agree.
 			goes, isItem := c.paths[f.Path]
 			isVersion := c.recordPaths[f.Path] && (!isItem || sameCodes)
-			like.hasName = like.hasName || goes
+			like.hasPath = like.hasPath || goes
 			like.hasOtherContent = like.hasOtherContent || !c.recordFiles[f.SHA256] && !isVersion
 
 			sums := []digest.Digest{f.SHA256}
@@ -113,9 +126,10 @@ func (s *Service) compareCodes(c *content, id digest.Digest, record int, like *l
 	same = len(codes) > 0
 	for _, code := range codes {
 		goes, known := c.codes[codeKey(code)]
-		like.hasName, same = like.hasName || goes, same && known
+		like.hasCode, same = like.hasCode || goes, same && known
 	}
-	like.hasOtherContent = like.hasOtherContent || len(codes) > 0 && !same
+	like.hasOtherCode = like.hasOtherCode || len(codes) > 0 && !same
+	like.hasOtherContent = like.hasOtherContent || like.hasOtherCode
 	return same, err
 }
 
