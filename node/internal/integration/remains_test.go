@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/chunkstore/digest"
 	"dengbei/node/client/handover"
 	"dengbei/node/identity"
@@ -21,6 +24,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -146,6 +150,24 @@ func (c leftovers) wantLine(paper, outcome, name string) {
 }
 
 func receiptOf(id digest.Digest) string { return intake.ReceiptNumber(id.Hex()) }
+
+func TestAPurgeErasesAReviewWhoseResultHasTheRecord(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newLeftovers(t, threeItems())
+	for transfer, number := range map[string]string{"a": c.rec.GetNumber(), "b": "330000-2001-000009-9"} {
+		result, err := proto.Marshal(&nodepb.CustodyTransfer{Records: []*nodepb.TransferRecord{{Number: number}}})
+		must(t, err)
+		r := review.Review{ID: strings.Repeat(transfer, 12), Act: review.Act{Method: "Custody/Accept", Request: "id: " + transfer}}
+		outcome := review.Outcome{Result: "dengbei.node.v1.CustodyTransfer:" + base64.StdEncoding.EncodeToString(result)}
+		must(t, errorOf(c.Reviews.Finish(r, review.Done, outcome, false)))
+	}
+
+	c.purgeFirstItem()
+	if left := c.Reviews.List(time.Now()); len(left) != 1 || left[0].Request != "id: b" {
+		t.Errorf("the reviews are %v; want only that of the other transfer", left)
+	}
+}
 
 func TestAReturnedBatchWhoseFilesWereAllMadeAnewIsNamed(t *testing.T) {
 	fixture.Slow(t)

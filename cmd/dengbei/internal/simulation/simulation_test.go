@@ -153,6 +153,7 @@ func TestKnownHistories(t *testing.T) {
 		"recovered successor":     "@330205v,330282 submit submit:1 lose-ca merge-county close-county",
 		"holder as successor":     "@330205v,330282 import:719 submit lose-ca lose-centre:2 lose-centre:4 months:500 appraise months:1 destroy merge-county close-county",
 		"report of a lost backup": "@330282v,330000 import lose-uncopied:518 correct:84",
+		"review of a transfer":    "@330282v submit sign-transfer accept-transfer purge",
 		"purge by a new deputy":   "@330282v,330000 submit block lose-ca replace-officer purge",
 
 		// It takes 16 index files until they are merged.

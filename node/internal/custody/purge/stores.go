@@ -161,7 +161,7 @@ func (e *eraser) eraseSubmission(rec ownRecord) error {
 func (e *eraser) eraseText(rec ownRecord) error { return e.c.ScanText.RemoveRecord(rec.GetNumber()) }
 
 func (e *eraser) eraseReviews(rec ownRecord) error {
-	return e.c.Reviews.Remove(func(r review.Review) bool { return strings.Contains(r.Request, rec.GetNumber()) })
+	return e.c.Reviews.Remove(func(r review.Review) bool { return r.Mentions(rec.GetNumber()) })
 }
 
 func (e *eraser) eraseAlarms(rec ownRecord) error {
