@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -158,4 +159,16 @@ func TestAnAnswerGivesAFinishedImportANewReport(t *testing.T) {
 	if want := []reconciliation.Problem{{Kind: "classified", Count: 1}}; !slices.Equal(r.Problems, want) {
 		t.Errorf("the report's problems are %v; want %v", r.Problems, want)
 	}
+}
+
+func TestAReportThatDiffersAfterABlockSaysWhy(t *testing.T) {
+	t.Parallel()
+	h := imported(t, 1, nil)
+	h.plan(h.id)
+	h.Block(t, h.newest().GetNumber())
+
+	r, err := reconciliation.Parse(h.signedReport())
+	must(t, err)
+	wantEqual(t, "the verdict", r.Verdict(), reconciliation.Differs)
+	wantEqual(t, "its cause", wordsIn(strings.Join(r.Summary("en"), " "), "blocked or purged after their import: 1"), "blocked or purged after their import: 1")
 }

@@ -50,8 +50,8 @@ func (v view) Summary() []string {
 	add("lead.difference", difference(r.Source, r.Registry, r.Outdated))
 	add("lead.outdated", r.Outdated)
 	for _, p := range r.Problems {
-		if p.Kind == KindDamaged {
-			lines = append(lines, v.T("lead.damaged", "n", p.Count))
+		if p.Kind == KindDamaged || p.Kind == KindDeleted {
+			lines = append(lines, v.T("lead."+p.Kind, "n", p.Count))
 		}
 	}
 	add("lead.unaccounted", r.Source.unaccounted())
@@ -101,6 +101,10 @@ func (view) Lines(s Sums, registry, outdated Count, all bool) (lines []line) {
 
 // Named lists the rows of a kind, and says how many are left out. Each catalogue is named once.
 func (v view) Named(p Problem) string {
+	if p.Kind == KindDeleted { // a blocked record is not named
+		return "–"
+	}
+
 	var names []string
 	var last Row
 	for _, x := range v.R.Rows {

@@ -73,6 +73,9 @@ type Problem struct {
 // ID of the item.
 const KindDamaged = "damaged"
 
+// KindDeleted counts the records that have lost items to a disposal, a block or a purge. Only a report whose sides differ has it.
+const KindDeleted = "deleted"
+
 // Row names a row or an item that is classified, or has changed since its registration. A classified row has no record.
 type Row struct {
 	Kind      string `json:"kind"`

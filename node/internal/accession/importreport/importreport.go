@@ -63,6 +63,7 @@ func (s Signer) Sign(ctx context.Context, f Figures) ([]byte, error) {
 	if err := s.countRegistry(ctx, r, f, outdated); err != nil {
 		return nil, err
 	}
+	s.countDeleted(r, f.Records)
 	r.Origin, r.Centre, r.LogSize, r.IssuedAt = network.GetOrigin(), s.Centre, state.Size(), time.Now().UTC().Truncate(time.Second)
 	keys, err := s.Keys.Signing()
 	if err != nil {
