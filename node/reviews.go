@@ -19,7 +19,7 @@ func (n *Node) dualControlConfig() dualcontrol.Config {
 	return dualcontrol.Config{
 		Centre: n.cfg.Centre, ServerID: n.serverID, Log: n.log, Incidents: n.incidents, Stopping: n.stopping, Store: n.reviews, Accounts: n.accounts,
 		Checks: n.preconditions(), Handlers: handlers, Name: n.nameInReview, Restrict: n.restrictIndirect, Oversee: n.oversee, Audit: n.oversight.Note, Digest: n.digestOf,
-		MayDescribe: n.services.Info.MayDescribe, DescribeTakeOver: n.services.Imports.DescribeTakeOver,
+		MayDescribe: n.services.Info.MayDescribe, BlockedSince: n.services.Info.BlockedSince, DescribeTakeOver: n.services.Imports.DescribeTakeOver,
 		Subject: n.subjectOf, Code: n.services.Staffing.ApprovalCode, StandIn: n.services.Superior.StandIn, Tell: n.services.Superior.Tell,
 		Predecessors: n.services.Reinstate, FirstLift: n.services.Preservation.FirstLift,
 	}

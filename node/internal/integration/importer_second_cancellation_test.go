@@ -25,7 +25,7 @@ func TestARepeatedImportIsCancelledUnderANewReview(t *testing.T) {
 		// The fixture restarts the importer between the steps.
 		reviews := dualcontrol.New(dualcontrol.Config{
 			Centre: h.Config.Centre, ServerID: h.ServerID, Log: h.Log, Store: store, Accounts: h.Accounts, Checks: h.imports.Preconditions(),
-			Audit: func(logbook.Entry) error { return nil }, StandIn: func() string { return "" },
+			Audit: func(logbook.Entry) error { return nil }, StandIn: func() string { return "" }, BlockedSince: h.Info.BlockedSince,
 		})
 		return errorOf(reviews.Review(rpc.Call{Method: nodepb.ImportChecks_Cancel_FullMethodName, Caller: rpc.CallerOf(h.ctx), Request: req}))
 	}

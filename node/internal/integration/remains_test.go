@@ -23,6 +23,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
@@ -102,7 +103,13 @@ func (c leftovers) shows(id digest.Digest) (title, report bool) {
 
 func (c leftovers) purgeFirstItem() {
 	c.t.Helper()
-	must(c.t, c.block(1), c.approve(false, 1))
+	must(c.t, c.block(1))
+	c.purgeBlocked()
+}
+
+func (c leftovers) purgeBlocked() {
+	c.t.Helper()
+	must(c.t, c.approve(false, 1))
 	for _, x := range c.submitRemainders() {
 		if strings.HasPrefix(x.Batch, "dengbei/remainder/") {
 			must(c.t, c.Pipeline.Inspect(c.t.Context(), x.ID))
@@ -151,19 +158,31 @@ func (c leftovers) wantLine(paper, outcome, name string) {
 
 func receiptOf(id digest.Digest) string { return intake.ReceiptNumber(id.Hex()) }
 
-func TestAPurgeErasesAReviewWhoseResultHasTheRecord(t *testing.T) {
+func TestAReviewsResultWithTheRecordIsWithheldAndThenErased(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	c := newLeftovers(t, threeItems())
 	for transfer, number := range map[string]string{"a": c.rec.GetNumber(), "b": "330000-2001-000009-9"} {
 		result, err := proto.Marshal(&nodepb.CustodyTransfer{Records: []*nodepb.TransferRecord{{Number: number}}})
 		must(t, err)
-		r := review.Review{ID: strings.Repeat(transfer, 12), Act: review.Act{Method: "Custody/Accept", Request: "id: " + transfer}}
-		outcome := review.Outcome{Result: "dengbei.node.v1.CustodyTransfer:" + base64.StdEncoding.EncodeToString(result)}
+		r := review.Review{ID: strings.Repeat(transfer, 12), Act: review.Act{By: "registrar", Method: "Custody/Accept", Request: "id: " + transfer}}
+		outcome := review.Outcome{At: time.Now().Add(-time.Minute), Result: "dengbei.node.v1.CustodyTransfer:" + base64.StdEncoding.EncodeToString(result)}
 		must(t, errorOf(c.Reviews.Finish(r, review.Done, outcome, false)))
 	}
 
-	c.purgeFirstItem()
+	reviews := dualcontrol.Server{Service: dualcontrol.New(dualcontrol.Config{
+		Centre: c.Config.Centre, Log: c.Log, Store: c.Reviews, Accounts: c.Accounts, BlockedSince: c.Info.BlockedSince,
+		Name: func(string) string { return "" }, StandIn: func() string { return "" },
+	})}
+	givesResult := func(transfer string) bool {
+		reply, err := reviews.List(c.Caller(t, "registrar", identity.Registrar), &nodepb.ListReviewsRequest{Id: strings.Repeat(transfer, 12)})
+		must(t, err)
+		return len(reply.GetReviews()[0].GetResult()) > 0
+	}
+	must(t, c.block(1))
+	wantEqual(t, "the results are given during the block", fmt.Sprint(givesResult("a"), givesResult("b")), "false true")
+
+	c.purgeBlocked()
 	if left := c.Reviews.List(time.Now()); len(left) != 1 || left[0].Request != "id: b" {
 		t.Errorf("the reviews are %v; want only that of the other transfer", left)
 	}

@@ -51,6 +51,9 @@ func (s *Service) Review(c rpc.Call) (func(error), error) {
 	case err != nil:
 		return nil, err
 	case r.State != review.Running:
+		if err := s.mayGiveResult(r); err != nil {
+			return nil, err
+		}
 		return nil, storedOutcome(r)
 	}
 	ended := func(failed error) { s.finish(r, nil, failed, false) }

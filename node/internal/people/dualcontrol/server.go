@@ -76,7 +76,7 @@ func (s Server) one(ctx context.Context, id string, caller identity.Subject) (*n
 	}
 	v := s.viewFor(ctx, r)
 	if r.By == caller.Account && v.GetRequest() == r.Request { // else the call has what was left out
-		if _, v.Call, err = split(r.Call); err == nil {
+		if _, v.Call, err = split(r.Call); err == nil && s.mayGiveResult(r) == nil {
 			_, v.Result, err = split(r.Outcome.Result)
 		}
 	}

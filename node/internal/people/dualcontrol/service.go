@@ -49,6 +49,8 @@ type Config struct {
 
 	// MayDescribe reports whether the caller may know the description of an item.
 	MayDescribe func(context.Context, item.ID) bool
+	// BlockedSince returns the numbers of the records that were blocked after an instant.
+	BlockedSince func(time.Time) ([]string, error)
 	// DescribeTakeOver returns a request as it would be carried out, and some of its changes that the caller may know.
 	DescribeTakeOver func(context.Context, *nodepb.TakeOverRequest) (*nodepb.TakeOverRequest, []*message.Message)
 
