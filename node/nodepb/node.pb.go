@@ -1372,7 +1372,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline, recoverability, voters; to a unit also signature, approval, certificate, blocked, purged, destroyed
+	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline, recoverability, voters; to a unit also signature, approval, certificate, blocked, purged, destroyed, classified
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string         `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32         `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -9304,8 +9304,9 @@ type ListCarriersReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Carriers      []*Carrier             `protobuf:"bytes,1,rep,name=carriers,proto3" json:"carriers,omitempty"` // oldest first
 	Unwritten     []*Unwritten           `protobuf:"bytes,2,rep,name=unwritten,proto3" json:"unwritten,omitempty"`
-	Samplings     []*Sampling            `protobuf:"bytes,3,rep,name=samplings,proto3" json:"samplings,omitempty"` // that are due
-	Media         []*Carrier             `protobuf:"bytes,230,rep,name=media,proto3" json:"media,omitempty"`       // of complete sets; their parts are among the carriers
+	Samplings     []*Sampling            `protobuf:"bytes,3,rep,name=samplings,proto3" json:"samplings,omitempty"`                             // that are due
+	Media         []*Carrier             `protobuf:"bytes,230,rep,name=media,proto3" json:"media,omitempty"`                                   // of complete sets; their parts are among the carriers
+	UnknownMedia  string                 `protobuf:"bytes,231,opt,name=unknown_media,json=unknownMedia,proto3" json:"unknown_media,omitempty"` // days of the reports on carriers that this centre cannot read; carriers from then may be missing
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9368,6 +9369,13 @@ func (x *ListCarriersReply) GetMedia() []*Carrier {
 	return nil
 }
 
+func (x *ListCarriersReply) GetUnknownMedia() string {
+	if x != nil {
+		return x.UnknownMedia
+	}
+	return ""
+}
+
 // Carrier is what is known of one.
 type Carrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9385,6 +9393,7 @@ type Carrier struct {
 	System        bool                   `protobuf:"varint,236,opt,name=system,proto3" json:"system,omitempty"`                        // of a medium: it has the configuration and the registry
 	TradeSecrets  bool                   `protobuf:"varint,237,opt,name=trade_secrets,json=tradeSecrets,proto3" json:"trade_secrets,omitempty"`
 	SizeBytes     uint64                 `protobuf:"varint,238,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"` // with its parts
+	Uncertain     bool                   `protobuf:"varint,239,opt,name=uncertain,proto3" json:"uncertain,omitempty"`                  // with outdated: it only may have that content; a recovery may still need it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9515,6 +9524,13 @@ func (x *Carrier) GetSizeBytes() uint64 {
 		return x.SizeBytes
 	}
 	return 0
+}
+
+func (x *Carrier) GetUncertain() bool {
+	if x != nil {
+		return x.Uncertain
+	}
+	return false
 }
 
 // Unwritten is what no carrier of a set has yet.
@@ -12705,12 +12721,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\afinding\x18\x02 \x01(\tR\afinding\x12\x12\n" +
 	"\x04done\x18\x03 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05total\x18\x04 \x01(\x04R\x05total\"\x15\n" +
-	"\x13ListCarriersRequest\"\xed\x01\n" +
+	"\x13ListCarriersRequest\"\x93\x02\n" +
 	"\x11ListCarriersReply\x124\n" +
 	"\bcarriers\x18\x01 \x03(\v2\x18.dengbei.node.v1.CarrierR\bcarriers\x128\n" +
 	"\tunwritten\x18\x02 \x03(\v2\x1a.dengbei.node.v1.UnwrittenR\tunwritten\x127\n" +
 	"\tsamplings\x18\x03 \x03(\v2\x19.dengbei.node.v1.SamplingR\tsamplings\x12/\n" +
-	"\x05media\x18\xe6\x01 \x03(\v2\x18.dengbei.node.v1.CarrierR\x05media\"\xca\x03\n" +
+	"\x05media\x18\xe6\x01 \x03(\v2\x18.dengbei.node.v1.CarrierR\x05media\x12$\n" +
+	"\runknown_media\x18\xe7\x01 \x01(\tR\funknownMedia\"\xe9\x03\n" +
 	"\aCarrier\x12 \n" +
 	"\vdescription\x18\x01 \x01(\fR\vdescription\x12\x14\n" +
 	"\x05place\x18\x02 \x01(\tR\x05place\x12$\n" +
@@ -12727,7 +12744,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06system\x18\xec\x01 \x01(\bR\x06system\x12$\n" +
 	"\rtrade_secrets\x18\xed\x01 \x01(\bR\ftradeSecrets\x12\x1e\n" +
 	"\n" +
-	"size_bytes\x18\xee\x01 \x01(\x04R\tsizeBytes\"\\\n" +
+	"size_bytes\x18\xee\x01 \x01(\x04R\tsizeBytes\x12\x1d\n" +
+	"\tuncertain\x18\xef\x01 \x01(\bR\tuncertain\"\\\n" +
 	"\tUnwritten\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +

@@ -120,6 +120,7 @@ type OfflineSet struct {
 	ImagedRecords uint64                 `protobuf:"varint,5,opt,name=imaged_records,json=imagedRecords,proto3" json:"imaged_records,omitempty"` // the same if disc images that were read back count too
 	Escrowed      bool                   `protobuf:"varint,6,opt,name=escrowed,proto3" json:"escrowed,omitempty"`                                // its newest system backup came with an escrow bundle of all keys, and the present shares open it
 	Outdated      []string               `protobuf:"bytes,7,rep,name=outdated,proto3" json:"outdated,omitempty"`                                 // carriers that must be destroyed
+	Uncertain     []string               `protobuf:"bytes,8,rep,name=uncertain,proto3" json:"uncertain,omitempty"`                               // those of them that only may have destroyed content
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -199,6 +200,13 @@ func (x *OfflineSet) GetEscrowed() bool {
 func (x *OfflineSet) GetOutdated() []string {
 	if x != nil {
 		return x.Outdated
+	}
+	return nil
+}
+
+func (x *OfflineSet) GetUncertain() []string {
+	if x != nil {
+		return x.Uncertain
 	}
 	return nil
 }
@@ -1083,7 +1091,7 @@ const file_node_nodepb_offline_proto_rawDesc = "" +
 	"\x16ShowOfflineSetsRequest\"]\n" +
 	"\x10OfflineSetsReply\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12/\n" +
-	"\x04sets\x18\x02 \x03(\v2\x1b.dengbei.node.v1.OfflineSetR\x04sets\"\xcb\x01\n" +
+	"\x04sets\x18\x02 \x03(\v2\x1b.dengbei.node.v1.OfflineSetR\x04sets\"\xe9\x01\n" +
 	"\n" +
 	"OfflineSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -1092,7 +1100,8 @@ const file_node_nodepb_offline_proto_rawDesc = "" +
 	"\arecords\x18\x04 \x01(\x04R\arecords\x12%\n" +
 	"\x0eimaged_records\x18\x05 \x01(\x04R\rimagedRecords\x12\x1a\n" +
 	"\bescrowed\x18\x06 \x01(\bR\bescrowed\x12\x1a\n" +
-	"\boutdated\x18\a \x03(\tR\boutdated\"\x82\x01\n" +
+	"\boutdated\x18\a \x03(\tR\boutdated\x12\x1c\n" +
+	"\tuncertain\x18\b \x03(\tR\tuncertain\"\x82\x01\n" +
 	"\x0eOfflineFolders\x128\n" +
 	"\atargets\x18\x01 \x03(\v2\x1e.dengbei.node.v1.OfflineFolderR\atargets\x126\n" +
 	"\x06loaded\x18\x02 \x03(\v2\x1e.dengbei.node.v1.OfflineFolderR\x06loaded\"u\n" +
