@@ -130,6 +130,12 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	addAt(alarm.StandIn, s.Superior.Alarms)
 	try(alarm.Deletion, s.Guard.Alarms)
 	try(alarm.Purge, s.Guard.PurgeAlarms)
+	try(alarm.Undeleted, func() ([]error, error) {
+		if n.isClosed() {
+			return nil, nil
+		}
+		return s.Preservation.ReturnAlarms()
+	})
 	add(alarm.Rollback, s.Rollbacks.Alarms)
 	add(alarm.Lost, n.losses.Alarms)
 	try(alarm.Version, func() ([]error, error) {

@@ -77,7 +77,7 @@ func newDeletionPaper(places []*nodepb.OtherCopy, page string) deletionPaper {
 func (w *orderNetwork) discover(t *testing.T) {
 	t.Helper()
 	_, err := w.services.Whereabouts.Job().Run(t.Context())
-	fixture.Must(t, err)
+	fixture.Must(t, errors.Join(err, w.services.Preservation.NoteReturns(t.Context())))
 }
 
 func byPurge(t *testing.T, w *orderNetwork, rec *registrypb.Record) func() deletionPaper {
@@ -143,6 +143,30 @@ func (p deletionPaper) names(t *testing.T, places ...string) {
 	for _, place := range places {
 		if _, subject, _ := strings.Cut(place, " "); !strings.Contains(p.page, ">"+subject+"<") || !strings.Contains(p.page, "可能仍有残留") {
 			t.Errorf("the page does not print %s as open", subject)
+		}
+	}
+}
+
+// dates fails unless the paper has a later event of each kind.
+func (p deletionPaper) dates(t *testing.T, kinds ...string) {
+	t.Helper()
+	for _, kind := range kinds {
+		if !strings.Contains(p.page, `<li data-kind="`+kind+`">20`) {
+			t.Errorf("the paper does not date %s", kind)
+		}
+	}
+}
+
+// keepsRows fails unless the paper has all times in the rows of an earlier print.
+func (p deletionPaper) keepsRows(t *testing.T, earlier deletionPaper) {
+	t.Helper()
+	rows := regexp.MustCompile(`<td>\d{4}-\d\d-\d\d [^<]*</td>.*`).FindAllString(earlier.page, -1)
+	if len(rows) == 0 {
+		t.Error("the earlier paper has no time")
+	}
+	for _, row := range rows {
+		if strings.Count(p.page, row) < strings.Count(earlier.page, row) {
+			t.Errorf("the paper has lost %s", row)
 		}
 	}
 }

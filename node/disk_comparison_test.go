@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -261,15 +262,22 @@ func TestLostOrderIsRepeated(t *testing.T) {
 		disks := []func(){w.saveDisk(t), w.holder.saveDisk(t)}
 		earlierPaper := byPurge(t, w.orderNetwork, earlier)
 		paper := destroy(t, w.orderNetwork, w.another)
+		signed := paper()
 		for _, putBack := range disks {
 			putBack()
 		}
 		w.compare(t)
 		fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
 
-		w.wantAt(t, paper(), w.Node, true)
-		w.wantAt(t, paper(), w.holder, true)
-		paper().names(t, "untraced "+fixture.Owned)
+		back := paper()
+		back.keepsRows(t, signed)
+		back.dates(t, "returned")
+		isOpen := strings.Contains(back.page, "须再次下令删除，") && regexp.MustCompile("尚有副本未确认销毁|清除尚不彻底|仍有中心未确认").MatchString(back.page)
+		if !isOpen || !slices.Equal(back.places, []string{"returned " + fixture.Owned}) {
+			t.Errorf("the open places are %q, and the page is open: %t; want the repository named", back.places, isOpen)
+		}
+		w.wantAwaited(t, 2)
+		w.pass(t, time.Minute)
 
 		for range 4 { // each order first waits for the holder, and the last round has nothing to do
 			w.repair(t, w.holder)
@@ -281,6 +289,11 @@ func TestLostOrderIsRepeated(t *testing.T) {
 			w.wantAt(t, earlierPaper(), n, false)
 			w.wantAt(t, paper(), n, false)
 		}
+		end := paper()
+		end.keepsRows(t, signed)
+		end.dates(t, "returned", "returned_deleted")
+		end.names(t)
+		w.wantAwaited(t, 0)
 		w.wantCopies(t, w.rec, 1)
 		w.wantCleanCheck(t)
 	})

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
@@ -47,6 +49,27 @@ func (w *orderNetwork) wantOrderedAgain(t *testing.T, want int) {
 	}
 }
 
+// wantAwaited fails unless alarms name so many disposals and purges that wait to be ordered again, and the disposals are listed as open.
+func (w *orderNetwork) wantAwaited(t *testing.T, want int) {
+	t.Helper()
+	alarms, errAlarms := w.services.Preservation.ReturnAlarms()
+	server := preservation.DisposalsServer{Service: w.services.Preservation}
+	open, err := server.List(w.Caller(t, "deputy", identity.Registrar), &nodepb.ListDisposalsRequest{Open: true})
+	if err := errors.Join(errAlarms, err); err != nil || len(alarms) != want {
+		t.Fatalf("the alarms are %v, %v; want %d", alarms, err, want)
+	}
+
+	text := fmt.Sprint(alarms)
+	for _, d := range open.GetDisposals() {
+		if d.GetState() == preservation.DisposalDone {
+			text = strings.Replace(text, "appraisal "+d.GetId()[:12], "", 1)
+		}
+	}
+	if strings.Contains(text, "appraisal") {
+		t.Errorf("the open appraisals are %v; want those of %v", open.GetDisposals(), alarms)
+	}
+}
+
 // Another record stays lost all the time, and nobody gives it up.
 func TestLatePackGoesEverywhereOnceItsOtherContentIsCopied(t *testing.T) {
 	fixture.Slow(t)
@@ -62,6 +85,7 @@ func TestLatePackGoesEverywhereOnceItsOtherContentIsCopied(t *testing.T) {
 
 		turnUp := d.loseBesideHolder(t, records[1], []lossKind{dataLoss}, holder)
 		paper := destroy(t, d.orderNetwork, d.current(t, records[0]))
+		paper().names(t, "untraced "+fixture.Owned)
 		turnUp()
 		silent := d.holders[1]
 
@@ -85,8 +109,36 @@ func TestLatePackGoesEverywhereOnceItsOtherContentIsCopied(t *testing.T) {
 		d.wantCopies(t, records[1], 2)
 		d.wantCopies(t, lost, -1)
 		d.wantCleanCheck(t)
-		paper()
+
+		end := paper()
+		end.names(t)
+		end.dates(t, "returned", "returned_deleted", "traced")
+		for _, n := range []*Node{d.Node, holder, silent} {
+			d.wantAt(t, end, n, false)
+		}
 	})
+}
+
+// The late order is given under this purge, for a pack with the record of another.
+func TestPaperStaysOpenWhileItsLostPackIsAway(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	w := newOrderNetwork(t)
+	w.Expired(t, "an earlier backup")
+	first, second := w.Expired(t, "its pack comes back", "stays"), w.Expired(t, doomedText, "stays lost")
+	packBack := takeFiles(t, first[1], []lossKind{dataLoss}, w.Node)
+	takeFiles(t, second[1], []lossKind{dataLoss}, w.Node)
+	w.notice(t, first[1])
+	w.notice(t, second[1])
+	byPurge(t, w, w.current(t, first[0]))
+	paper := byPurge(t, w, w.current(t, second[0]))
+
+	packBack()
+	w.followLosses(t)
+	w.followLosses(t)
+	w.wantOrderedAgain(t, 1)
+	w.wantCopies(t, first[1], 0)
+	paper().names(t, "untraced "+fixture.Owned)
 }
 
 // The kept record loses its directories after the purge, and they come back after the pack.
@@ -202,6 +254,7 @@ func TestLostDisposalOfItemsIsRepeated(t *testing.T) {
 	items.Destroy(servicetest.ItemID(rec, 3))
 	putBack()
 	w.wantStored(t, "当夜无事", true)
+	w.ListItems(t) // the record has a new snapshot
 
 	w.followLosses(t)
 	w.wantOrderedAgain(t, 2)
@@ -290,15 +343,17 @@ func TestWhatAnEarlyReleaseLeftInAPackIsDeleted(t *testing.T) {
 	}
 
 	isOpen := func() bool {
+		w.discover(t)
 		server := preservation.DisposalsServer{Service: w.services.Preservation}
 		d, err := server.Show(w.Caller(t, "deputy", identity.Registrar), &nodepb.ShowDisposalRequest{Id: fmt.Sprintf("%x", first.ID)})
 		fixture.Must(t, err)
-		return slices.ContainsFunc(d.GetReleases()[0].GetOtherCopies(), func(c *nodepb.OtherCopy) bool { return c.GetKind() == "untraced" })
+		return slices.ContainsFunc(d.GetReleases()[0].GetOtherCopies(), func(c *nodepb.OtherCopy) bool { return c.GetKind() == "returned" })
 	}
 	reconnect := w.silence(holder)
 	if waits, err := w.services.Preservation.Reclaim(t.Context()); err == nil && !waits || !isOpen() {
 		t.Errorf("without a countersignature: waits %t, %v, the paper is open: %t", waits, err, isOpen())
 	}
+	w.wantAwaited(t, 1)
 	reconnect()
 
 	if w.followLosses(t); isOpen() {
@@ -391,6 +446,9 @@ func TestSurplusCopyThatIsBackIsDeletedAgain(t *testing.T) {
 	givePacks(t, stranger.repositoryDir(), leaving)
 	more, _ := leaving.onDisk(t, fixture.Owned)
 	want("with packs that nobody knows", more)
+	if !leaving.hasAlarm(alarm.Undeleted) {
+		t.Error("nobody is told that the copy stays")
+	}
 
 	putBack()
 	want("once the others have all", nil)

@@ -25,17 +25,48 @@ func (s Store) remains(ctx context.Context, paths []string, suspect func(chunkst
 		return false, err
 	}
 
-	inSnapshot := false
+	inSnapshot, err := t.hasPaths(ctx)
+	return inSnapshot || t.hasSurplusPack(suspect) || len(t.stalePacks()) > 0, err
+}
+
+// hasPaths reports whether a snapshot has one of the paths.
+func (t *trace) hasPaths(ctx context.Context) (found bool, _ error) {
 	for _, sn := range t.all {
-		err := t.visit(ctx, sn.Tree, "/", relative(paths), func(string, *repository.Node) error {
-			inSnapshot = true
+		err := t.visit(ctx, sn.Tree, "/", relative(t.paths), func(string, *repository.Node) error {
+			found = true
 			return nil
 		})
 		if err != nil {
 			return false, err
 		}
 	}
-	return inSnapshot || t.hasSurplusPack(suspect) || len(t.stalePacks()) > 0, nil
+	return found, nil
+}
+
+// Gone reports whether it is proven that nothing of some destroyed paths is left: no snapshot has them, and each pack, also a lost one,
+// is known to have only blobs that a snapshot needs. It writes nothing.
+func Gone(ctx context.Context, s Store, paths []string) (bool, error) {
+	t, err := s.newTrace(ctx, paths, nil)
+	if err != nil || t.incomplete {
+		return false, err
+	}
+	if found, err := t.hasPaths(ctx); err != nil || found {
+		return false, err
+	}
+
+	for l := range t.repo.Blobs() {
+		if !t.wasRemoved(l.Pack) && t.useOf(l.Blob)&needed == 0 {
+			return false, nil
+		}
+	}
+	for _, names := range []map[chunkstore.Name]bool{t.present, t.Lost} {
+		for name := range names {
+			if name.Kind == chunkstore.Pack && !t.repo.Indexed(name) {
+				return false, nil
+			}
+		}
+	}
+	return true, nil
 }
 
 // hasSurplusPack reports whether a pack that may have content of the paths can go. A lost one cannot while it has the only copy of a blob.

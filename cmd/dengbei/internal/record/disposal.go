@@ -102,7 +102,7 @@ type releaseView struct {
 }
 
 type otherCopyView struct {
-	Kind    string `json:"kind"` // given_up_carrier, given_out, conversion, untraced, unlisted_packs, volume, unknown_media, submission or store
+	Kind    string `json:"kind"` // given_up_carrier, given_out, conversion, untraced, returned, unlisted_packs, volume, unknown_media, submission or store
 	Subject string `json:"subject"`
 }
 

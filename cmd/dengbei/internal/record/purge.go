@@ -192,6 +192,7 @@ func (v purgeView) text(w io.Writer) {
 	for _, c := range v.OpenPlaces {
 		line("open: "+c.Subject, map[string]string{
 			"untraced":       "the record was not found in full in this repository, because files are lost",
+			"returned":       "the record is back in this repository, or may be, and has to be deleted by a further order",
 			"unlisted_packs": "keeps files that no backup lists, as after a revert",
 			"volume":         "no order reaches this volume: people must destroy what is on it",
 			"submission":     "the submission with this receipt number has it: turn it down if it waits, then erase it with `dengbei submission refuse`",

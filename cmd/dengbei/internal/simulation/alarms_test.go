@@ -91,7 +91,9 @@ func (w *world) checkAlarms() {
 			caused := a.Times > 0 && slices.ContainsFunc(c.causes, func(cause string) bool { return strings.Contains(a.Text, cause) })
 			// A new key of the log, as after a retirement, waits for every voter.
 			awaited := a.Kind == alarm.Keys && slices.ContainsFunc(w.voters(), func(v *centre) bool { return v.silent && strings.Contains(a.Text, "until "+v.lastID) })
-			expect(skipped || guarded || caused || awaited || w.reportsGap(a) || c.metHarm(a) || c.metLostFile(a) || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
+			// A lost file may bring destroyed content back, and the late order waits for the holders and the guardian.
+			returned := a.Kind == alarm.Undeleted && c.hasLostFiles && strings.Contains(a.Text, "is back in repository")
+			expect(skipped || guarded || returned || caused || awaited || w.reportsGap(a) || c.metHarm(a) || c.metLostFile(a) || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
 		}
 		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
 			c.acknowledge(a)

@@ -16,6 +16,7 @@ type paper struct {
 	records     []*record
 	text        string
 	purged      int // of its records, when text was printed
+	returns     int // its later events then about content that was back in a repository
 }
 
 const (
@@ -35,12 +36,17 @@ func (w *world) hasPaper(command, id string) bool {
 
 // print returns the signed part of a paper, without the later events below it.
 func (w *world) print(p *paper) string {
+	signed, _ := w.printWithEvents(p)
+	return signed
+}
+
+func (w *world) printWithEvents(p *paper) (signed, later string) {
 	path := filepath.Join(w.dir, "office", "paper.html")
 	must(os.RemoveAll(path))
 	p.records[0].centre.registrar.do(p.command, p.id, "-o", path)
-	text, _, _ := strings.Cut(readFile(path), `<aside id="later">`)
-	text, _, _ = strings.Cut(text, "</body>")
-	return strings.TrimSpace(text)
+	signed, later, _ = strings.Cut(readFile(path), `<aside id="later">`)
+	signed, _, _ = strings.Cut(signed, "</body>")
+	return strings.TrimSpace(signed), later
 }
 
 // isDue reports whether this check prints a paper.
@@ -59,7 +65,10 @@ func (w *world) checkPapers() {
 			w.checkWithheld(p)
 			continue
 		}
-		text := w.print(p)
+		text, later := w.printWithEvents(p)
+		if n := strings.Count(later, `data-kind="returned`) + strings.Count(later, `data-kind="traced"`); n > p.returns { // each opens or closes it
+			p.text, p.returns = "", n
+		}
 		for _, r := range purged {
 			expect(!strings.Contains(text, r.title), "no paper has a purged title", "%s %s", p.command, p.id)
 		}

@@ -580,7 +580,8 @@ func (s DisposalsServer) List(ctx context.Context, req *nodepb.ListDisposalsRequ
 		if err != nil {
 			return nil, err
 		}
-		if v.Report = ""; !req.GetOpen() || v.GetState() == disposalPrepared || v.GetState() == DisposalApproved {
+		isOpen := v.GetState() == disposalPrepared || v.GetState() == DisposalApproved || slices.ContainsFunc(d.GetReleases(), s.awaitsAgain)
+		if v.Report = ""; !req.GetOpen() || isOpen {
 			reply.Disposals = append(reply.Disposals, v)
 		}
 	}

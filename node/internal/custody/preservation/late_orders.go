@@ -9,7 +9,6 @@ import (
 	"dengbei/chunkstore/prune"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
@@ -18,6 +17,7 @@ import (
 type lateSearch struct {
 	Clear uint64   `json:"clear,omitempty"` // the sequence of the [storage.Suspicion] for which nothing is left to take out
 	Found []uint64 `json:"found,omitempty"` // manifests of the orders whose content may wait for a late one
+	Gone  bool     `json:"gone,omitempty"`  // with Clear: after a late order, nothing of any of its orders is left, not even in a lost pack
 }
 
 func (s *Service) lastLateSearch(repository string) (last lateSearch, err error) {
@@ -45,7 +45,7 @@ func (s *Service) orderLate(ctx context.Context, r *registrypb.Repository) error
 	if suspicion == nil && len(last.Found) > 0 { // a crash has come right after the late order
 		return s.saveLateSearch(r.GetId(), lateSearch{})
 	}
-	if suspicion == nil || last.Clear == suspicion.Sequence || slices.Contains(s.untraceable, orderKey{r.GetId(), suspicion.Sequence}) {
+	if suspicion == nil || last.Clear == suspicion.Sequence || s.isUntraceable(orderKey{r.GetId(), suspicion.Sequence}) {
 		return nil
 	}
 	if kept, err := s.storage.HasLatePack(ctx, r.GetId()); err != nil || kept {
@@ -67,9 +67,14 @@ func (s *Service) takeOutLate(ctx context.Context, r *registrypb.Repository, sus
 		return err
 	}
 	d.late = true
-	untilRestart := func() { s.untraceable = append(s.untraceable, orderKey{r.GetId(), suspicion.Sequence}) }
+	untilRestart := func() { s.untraceable.Store(orderKey{r.GetId(), suspicion.Sequence}, true) }
 
 	err = d.searchLate(ctx, r, suspicion)
+	if err == nil {
+		for _, x := range suspicion.Orders {
+			s.noteReturnNow(ctx, x)
+		}
+	}
 	if err == nil && !allowed { // the papers name what was found
 		untilRestart()
 		return nil
@@ -84,6 +89,9 @@ func (s *Service) takeOutLate(ctx context.Context, r *registrypb.Repository, sus
 		untilRestart()
 	case errors.Is(err, errNothingTraced):
 		outcome.Clear = suspicion.Sequence
+		if outcome.Gone, err = d.isGone(ctx, r); err != nil {
+			return err
+		}
 	case err != nil:
 		return err
 	}
@@ -93,13 +101,11 @@ func (s *Service) takeOutLate(ctx context.Context, r *registrypb.Repository, sus
 // firstOfLate returns the order under which a late one is given: the newest whose paper says that content may stay in the repository,
 // or else the newest. allowed is false if all were stopped or refused since.
 func (s *Service) firstOfLate(r *registrypb.Repository, orders []*registrypb.Release) (first *registrypb.Release, allowed bool) {
-	isUntraced := func(p *nodepb.OtherCopy) bool { return p.GetKind() == openUntraced && p.GetSubject() == r.GetId() }
 	for _, x := range slices.Backward(orders) {
-		disposal, _ := s.ledger.State().Disposal(s.cfg.Centre, x.GetId()) // a purge has none
-		if disposal.GetStopped() != nil || s.storage.Objection(s.cfg.Centre, x.GetId()) != nil {
+		if s.isStopped(x) || s.storage.Objection(s.cfg.Centre, x.GetId()) != nil {
 			continue
 		}
-		if slices.ContainsFunc(s.openPlaces(x, nil), isUntraced) {
+		if s.openPlaces(x, nil).hasUntraced(r.GetId()) {
 			return x, true
 		}
 		first = cmp.Or(first, x)
@@ -131,3 +137,19 @@ func (d *Destruction) searchLate(ctx context.Context, r *registrypb.Repository, 
 		return s.saveLateSearch(r.GetId(), outcome)
 	})
 }
+
+// isGone reports whether a repository has had a late order, and is proven to have nothing left of the destruction.
+func (d *Destruction) isGone(ctx context.Context, r *registrypb.Repository) (gone bool, _ error) {
+	orders, err := d.Service.repos.Destructions(r.GetId())
+	if err != nil || !slices.ContainsFunc(orders, isLate) || len(d.removal().Paths) == 0 {
+		return false, err
+	}
+
+	err = d.Service.storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) (err error) {
+		gone, err = w.IsGone(ctx, d.removal())
+		return err
+	})
+	return gone, err
+}
+
+func isLate(x *registrypb.Release) bool { return x.GetTerms().GetLate() }

@@ -18,6 +18,7 @@ import (
 // Kinds of places that keep a paper open. They are public: add, never rename.
 const (
 	openUntraced = "untraced"       // a repository in which the content could not be found in full
+	openReturned = "returned"       // a repository in which the content is back, until a further order is confirmed
 	openUnlisted = "unlisted_packs" // a member and a repository
 	openVolume   = "volume"         // a member and a volume
 	openUnknown  = "unknown_media"  // the days of reports on carriers that this centre cannot read
@@ -41,6 +42,10 @@ func (o *OpenPlaces) Add(places ...*nodepb.OtherCopy) {
 // AddUntraced notes a repository in which the content may stay.
 func (o *OpenPlaces) AddUntraced(repository string) {
 	o.Add(&nodepb.OtherCopy{Kind: openUntraced, Subject: repository})
+}
+
+func (o OpenPlaces) hasUntraced(repository string) bool {
+	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return c.GetKind() == openUntraced && c.GetSubject() == repository })
 }
 
 func (o *OpenPlaces) addVolume(serverID, name string) {
@@ -221,12 +226,6 @@ func (s *Service) SealOpen(c *registrypb.ReleaseRecords, open OpenPlaces) (err e
 func (s *Service) openPlaces(x *registrypb.Release, deletions []*registrypb.Deletion) (open OpenPlaces) {
 	hidden, err := s.keys.OpenHidden(x.GetSealed())
 	if err != nil && len(x.GetSealed()) > 0 && storage.IsDestruction(x) { // what cannot be read may have named some
-		open.AddUntraced(x.GetRepository())
-	}
-	if s.repos.AwaitsRepeat(x) { // its files may be back from an old disk, and nobody can tell which they are
-		open.AddUntraced(x.GetRepository())
-	}
-	if s.awaitsLate(x) {
 		open.AddUntraced(x.GetRepository())
 	}
 	for line := range strings.Lines(hidden.Fields[hiddenOpen]) {

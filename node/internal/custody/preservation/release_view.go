@@ -44,12 +44,20 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (Shown
 	if err != nil {
 		return ShownRelease{}, err
 	}
-	open := s.openPlaces(x, deletions)
+	open := slices.DeleteFunc(s.openPlaces(x, deletions), func(c *nodepb.OtherCopy) bool {
+		return c.GetKind() == openUntraced && facts.TracedBy(c.GetSubject()) != 0
+	})
+	if facts.OpenReturn() != nil || s.awaitsAgain(x) {
+		open.Add(&nodepb.OtherCopy{Kind: openReturned, Subject: x.GetRepository()})
+	}
 	if facts.UnknownMedia != "" {
 		open.Add(&nodepb.OtherCopy{Kind: openUnknown, Subject: facts.UnknownMedia})
 	}
 	r.OtherCopies = open
 	if err := s.addCopies(r, x, facts.Machines, deletions); err != nil {
+		return ShownRelease{}, err
+	}
+	if err := s.dateByLateOrders(r, facts.Traced); err != nil {
 		return ShownRelease{}, err
 	}
 	if err := s.addSearches(r, x); err != nil {

@@ -27,6 +27,11 @@ type orderKey struct {
 	sequence   uint64
 }
 
+func (s *Service) isUntraceable(key orderKey) bool {
+	_, is := s.untraceable.Load(key)
+	return is
+}
+
 // orderAgain takes destroyed content out of a repository once more.
 func (s *Service) orderAgain(ctx context.Context, r *registrypb.Repository) error {
 	s.disposing.Lock()
@@ -51,12 +56,13 @@ func (s *Service) orderAgain(ctx context.Context, r *registrypb.Repository) erro
 func (s *Service) repeatLost(ctx context.Context, r *registrypb.Repository, orders []*registrypb.Release) error {
 	for _, x := range orders {
 		key := orderKey{r.GetId(), x.GetManifestSequence()}
-		if !s.repos.AwaitsRepeat(x) || slices.Contains(s.untraceable, key) || s.storage.Objection(s.cfg.Centre, x.GetId()) != nil {
+		if !s.repos.AwaitsRepeat(x) || s.isUntraceable(key) || s.storage.Objection(s.cfg.Centre, x.GetId()) != nil {
 			continue
 		}
 
+		s.noteReturnNow(ctx, x)
 		if err := s.repeat(ctx, r, x); errors.Is(err, errNothingTraced) {
-			s.untraceable = append(s.untraceable, key)
+			s.untraceable.Store(key, true)
 		} else if err != nil {
 			return err
 		}
@@ -189,6 +195,9 @@ func (d *Destruction) takeOverResult(lost *registrypb.Release) error {
 	for _, x := range later {
 		if from := x.GetTerms().GetRepeats(); from != 0 && from < lost.GetManifestSequence() {
 			d.open = d.Service.openPlaces(x, nil)
+			if d.Service.repos.AwaitsRepeat(x) { // its files may be back from an old disk, and nobody can tell which they are
+				d.open.AddUntraced(x.GetRepository())
+			}
 			return nil
 		}
 	}

@@ -85,7 +85,7 @@ type Service struct {
 	registeredEnds sync.Map // by position of the record, so that reminders unseal each one once
 
 	disposing   sync.Mutex          // held while the content of records is taken out of this centre's repositories
-	untraceable []orderKey          // lost orders that were searched in vain since the start; guarded by disposing
+	untraceable sync.Map            // by orderKey: lost orders that were searched in vain since the start
 	uncounted   registry.Memo[bool] // the reminders know of the purges
 }
 
@@ -102,7 +102,7 @@ func New(c Config) *Service {
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.reinspectJob(), s.termsJob(), s.reclaimJob()}
+	return []job.Job{s.reinspectJob(), s.termsJob(), s.reclaimJob(), s.returnsJob()}
 }
 
 // InspectionServer answers the call of the Records service that inspects a stored record.

@@ -163,6 +163,11 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 		if err := s.addOutcomeTo(r, facts); err != nil {
 			return nil, err
 		}
+		again, err := s.eventsOfReturns(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		r.Later = append(r.Later, handover.Later(again)...)
 	}
 	for _, x := range v.GetSharing() {
 		if other, err := state.RecordByNumber(x.GetNumber()); err != nil {

@@ -107,7 +107,7 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	}
 
 	var open preservation.OpenPlaces
-	var copies []*nodepb.DisposalCopy
+	var copies, again []*nodepb.DisposalCopy
 	var facts *whereabouts.Facts
 	var named *registrypb.Release
 	v.CentreNames = map[string]string{}
@@ -120,7 +120,11 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 			named, facts, v.Searches = x, shown.Facts, shown.GetSearches()
 		}
 
-		copies = append(copies, shown.GetCopies()...)
+		if registry.OrderedAgain(x.GetTerms()) {
+			again = append(again, shown.GetCopies()...)
+		} else {
+			copies = append(copies, shown.GetCopies()...)
+		}
 		open.Add(shown.GetOtherCopies()...)
 		addOrder(v, shown.DisposalRelease)
 	}
@@ -139,6 +143,7 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	for _, c := range copies {
 		centres.noteCopy(s.c.ServerID, c)
 	}
+	awaitsAgain := centres.noteAgain(s.c.ServerID, again)
 
 	v.Countersigner = named.GetTerms().GetCountersigner()
 	shared := sharing{Unread: true}
@@ -156,6 +161,9 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	}
 	if v.OpenPlaces, v.State = open, stateDone; len(open) > 0 {
 		v.State = stateOpen
+	}
+	if awaitsAgain {
+		v.State = stateOrdered
 	}
 	for _, id := range slices.Sorted(maps.Keys(centres)) {
 		c := centres[id]

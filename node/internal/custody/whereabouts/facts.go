@@ -33,10 +33,12 @@ const (
 	kindMedium       = "medium"        // see [Service.identity], and a [Finding]
 	kindGivenOut     = "given_out"     // a record's number
 	kindUnknownMedia = "unknown_media" // no subject; the days of the reports on carriers that cannot be read, or nothing once all can
+	kindReturned     = "returned"      // the newest manifest when the content was found to be back; returnFound, and later returnDeleted
+	kindTraced       = "traced"        // a repository that was sealed as untraced, and the late order after which nothing was left there
 )
 
 func (f fact) isDiscoverable() bool {
-	return f.Kind == kindMedium || f.Kind == kindGivenOut || f.Kind == kindUnknownMedia
+	return slices.Contains([]string{kindMedium, kindGivenOut, kindUnknownMedia, kindReturned, kindTraced}, f.Kind)
 }
 
 // Role says why a machine is on a paper.
@@ -68,6 +70,8 @@ type Facts struct {
 	Media        []Medium
 	GivenOut     []GivenOut
 	UnknownMedia string // days from which media may be missing in Media; empty if there are none
+	Returns      []Return
+	Traced       []Traced
 
 	Provisional bool // they are not registered, so a later paper may differ
 }
@@ -147,6 +151,10 @@ func (all *Facts) knows(f fact) bool {
 		return len(all.uncounted(f)) == 0
 	case kindUnknownMedia:
 		return all.UnknownMedia == f.Value
+	case kindReturned:
+		return all.knowsReturn(f)
+	case kindTraced:
+		return all.TracedBy(f.Subject) != 0
 	}
 	return true
 }
@@ -177,6 +185,10 @@ func (all *Facts) add(f fact, foundAtMillis int64) {
 		all.addGivenOut(f, foundAtMillis)
 	case kindUnknownMedia:
 		all.UnknownMedia = f.Value
+	case kindReturned:
+		all.addReturn(f, foundAtMillis)
+	case kindTraced:
+		all.Traced = append(all.Traced, Traced{Repository: f.Subject, Order: sequenceOf(f.Value), AtMillis: foundAtMillis})
 	}
 }
 

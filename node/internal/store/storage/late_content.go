@@ -151,3 +151,24 @@ func (w *Rewriter) HasRemains(ctx context.Context, r Removal, suspicion *Suspici
 
 	return removal.Remains(ctx, s, r.Paths, func(pack chunkstore.Name) bool { return suspicion.files[pack.String()] })
 }
+
+// IsGone reports whether it is proven that the repository has nothing left of a removal. It writes nothing.
+func (w *Rewriter) IsGone(ctx context.Context, r Removal) (gone bool, err error) {
+	lost, err := w.service.ledger.State().LostFiles(w.own.ID)
+	if err != nil {
+		return false, err
+	}
+	for name := range lost {
+		if _, isDocument := filestore.DocumentDigest(name); isDocument && !w.Has(name) { // a manifest, whose packs may be in no set
+			return false, nil
+		}
+	}
+
+	s, done, err := w.store(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, done()) }()
+
+	return removal.Gone(ctx, s, r.Paths)
+}

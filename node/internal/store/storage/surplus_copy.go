@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -236,7 +237,8 @@ func (s *Service) eraseCopyAgain(ctx context.Context, c localCopy) (settled bool
 	if unlisted, err := s.unlistedPacks(ctx, id, nil); err != nil {
 		return false, err
 	} else if unlisted > 0 {
-		s.log.Warn("a surplus copy is back, and stays: it has packs that no manifest lists", "repository", id, "files", unlisted)
+		s.incidents.Raise(alarm.Undeleted, message.New("deletion.stalled", "repository", id),
+			message.New("deletion.surplus_stays", "repository", id, "n", fmt.Sprint(unlisted), "centre", c.GetOwner()))
 		return true, nil
 	}
 
