@@ -371,6 +371,8 @@ func TestGuardianIsAskedForTheRepetitionOfAPurge(t *testing.T) {
 	w.orderPurges()
 	w.wantNowhere(t, doomedText)
 	putBack()
+	w.settle(t)
+	w.wantCopies(t, records[1], 1) // although its snapshot was lost with the order
 
 	if w.reclaim(t); !w.request().GetAgain() {
 		t.Errorf("the request %v does not say that the purge was carried out before", w.request())

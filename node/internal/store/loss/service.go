@@ -103,7 +103,11 @@ func (s *Service) RegisterAll(ctx context.Context) error {
 
 	var failed []error
 	for _, id := range ids {
-		failed = append(failed, s.Register(ctx, id))
+		err := s.Register(ctx, id)
+		if err == nil {
+			err = s.rescueStranded(ctx, id)
+		}
+		failed = append(failed, err)
 	}
 	return errors.Join(failed...)
 }

@@ -69,16 +69,16 @@ func isUnreached(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || chunkstore.Unreached(err))
 }
 
-// replacedSnapshots leaves out those in the set: their order was lost, and its repetition replaces them again. After a lost disposal of
-// items they count all the same, so that a recovery gives the other items of those records back at once.
+// replacedSnapshots includes those in the set only while a lost order is not repeated. That can take days, and the records that stay
+// are needed meanwhile.
 func (k *Repositories) replacedSnapshots(ctx context.Context, id string, files volumes.Files, set manifest.Set) (replaced []digest.Digest, _ error) {
 	orders, errOrders := k.ledger.State().Releases(id)
 	here, err := listSizes(ctx, files, chunkstore.Snapshot)
-	ofItems := slices.ContainsFunc(orders, func(x *registrypb.Release) bool { return len(x.GetItemRecords()) > 0 && k.AwaitsRepeat(x) })
+	awaitsRepeat := slices.ContainsFunc(orders, k.AwaitsRepeat)
 	for _, x := range orders {
 		for _, moved := range x.GetMoved() {
 			name, _ := chunkstore.ParseName("snapshots/" + moved.GetFrom()) // the registry has checked its form
-			if _, ok := here[name]; ok && (ofItems || !inSet(set)(name)) {
+			if _, ok := here[name]; ok && (awaitsRepeat || !inSet(set)(name)) {
 				replaced = append(replaced, name.ID)
 			}
 		}
