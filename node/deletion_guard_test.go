@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/chunkstore/repository"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
@@ -341,6 +342,55 @@ func TestAgreementOutlastsAnotherDeletionInItsRepository(t *testing.T) {
 	w.wantCopies(t, large[0], 1)
 	if open, err := w.holder.base.Storage.Requests(); err != nil || len(open) > 0 {
 		t.Errorf("the guardian has the requests %v, %v; want none", open, err)
+	}
+}
+
+func TestUnusedFilesWaitForWhatAGuardianHasAgreedTo(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	kinds := map[string]func(*guardedNetwork, *registrypb.Record) (order func()){
+		"purge": func(w *guardedNetwork, rec *registrypb.Record) func() {
+			w.purge(rec, "deputy")
+			return func() { w.orderPurges() }
+		},
+		"disposal": func(w *guardedNetwork, rec *registrypb.Record) func() {
+			_, release := w.disposal(w.t, rec)
+			return func() {
+				for range 2 { // the first attempt may wait for the holder
+					if err := release(); !errors.Is(err, storage.ErrAwaitsPerson) {
+						fixture.Must(w.t, err)
+					}
+					w.settle(w.t)
+				}
+			}
+		},
+	}
+	for name, begin := range kinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newGuardedNetwork(t)
+			records := w.Expired(t, doomedText, "stays")
+			own, err := w.base.Repos.Registered(t.Context(), fixture.Owned)
+			fixture.Must(t, err)
+			session := own.Repo.NewSession()
+			_, _, err = session.SaveBlob(t.Context(), repository.DataBlob, []byte(largeText(1, "of a backup that failed")))
+			fixture.Must(t, errors.Join(err, session.Flush(t.Context()), session.Close()))
+			w.base.Repos.Forget(fixture.Owned)
+			w.Expired(t, "the next backup")
+
+			order := begin(w, records[0])
+			order()
+			w.agree()
+			w.reclaim(t)
+			if orders, err := w.ledger.State().Releases(fixture.Owned); err != nil || len(orders) > 0 {
+				t.Errorf("the orders are %v, %v; want none before the one that was agreed to", orders, err)
+			}
+
+			if order(); w.current(t, records[0]).GetDestroyedAtMillis() == 0 {
+				t.Error("the agreement does not hold any more")
+			}
+			w.wantCopies(t, records[1], 1)
+		})
 	}
 }
 

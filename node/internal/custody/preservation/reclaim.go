@@ -59,7 +59,9 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	steps := []func(context.Context, *registrypb.Repository) error{s.orderAgain, s.expire, s.releaseUnused, s.storage.ReleaseSurplusCopies}
+	steps := []func(context.Context, *registrypb.Repository) error{
+		s.orderAgain, s.afterGuarded(s.expire), s.afterGuarded(s.releaseUnused), s.storage.ReleaseSurplusCopies,
+	}
 	if s.ledger.RegistryAhead() || s.ledger.DateInDoubt() { // versions would expire early, and holders could not count their wait
 		steps = steps[:1]
 	}

@@ -167,6 +167,16 @@ func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]st
 	return s.Behind(repository, x.Sequence)
 }
 
+// HasOpenPlan reports whether a plan was made for a removal, and no disposal or purge has been ordered in the repository since.
+func (s *Service) HasOpenPlan(id string, r Removal) (bool, error) {
+	x := &Rewritten{}
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.RemovalPlans, r.progressName(id), x); err != nil || len(x.Surplus) == 0 {
+		return false, err
+	}
+	since, err := s.ledger.State().ReleasesAfter(id, x.Sequence)
+	return !slices.ContainsFunc(since, IsDestruction), err
+}
+
 // Prepare writes what is to stay into files of its own and registers these, unless an earlier plan still holds. It returns nil if the
 // repository has nothing to remove, and no path is untraced.
 func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err error) {
