@@ -147,12 +147,12 @@ func (p deletionPaper) names(t *testing.T, places ...string) {
 	}
 }
 
-// dates fails unless the paper has a later event of each kind.
+// dates fails unless the paper has one later event of each kind.
 func (p deletionPaper) dates(t *testing.T, kinds ...string) {
 	t.Helper()
 	for _, kind := range kinds {
-		if !strings.Contains(p.page, `<li data-kind="`+kind+`">20`) {
-			t.Errorf("the paper does not date %s", kind)
+		if n := strings.Count(p.page, `<li data-kind="`+kind+`">20`); n != 1 {
+			t.Errorf("the paper dates %s %d times; want once", kind, n)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (s *Service) addRelease(ctx context.Context, v *nodepb.Disposal, x *registr
 		}
 	}
 	left, err := s.Departures(away, x.GetReleasedAtMillis())
-	v.Later = slices.Concat(v.Later, left, r.Facts.Discoveries(), r.Facts.RepositoryEvents(x.GetRepository()))
+	v.Later = slices.Concat(v.Later, left, r.Facts.Discoveries(), r.Facts.RepositoryEvents(x))
 	return err
 }
 

@@ -43,7 +43,7 @@ func (s *Service) eventsOfReturns(ctx context.Context, p *registrypb.Purge) (eve
 		if err != nil {
 			return nil, err
 		}
-		events = append(events, shown.Facts.RepositoryEvents(x.GetRepository())...)
+		events = append(events, shown.Facts.RepositoryEvents(x)...)
 		if !registry.OrderedAgain(x.GetTerms()) {
 			continue
 		}

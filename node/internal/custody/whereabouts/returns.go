@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -58,13 +59,18 @@ func (all *Facts) ListsMediaOf(other *Facts) bool {
 }
 
 // RepositoryEvents dates the returns into the repository of the order, their ends, and what was traced.
-func (all *Facts) RepositoryEvents(repository string) (events []*nodepb.LaterEvent) {
+func (all *Facts) RepositoryEvents(order *registrypb.Release) (events []*nodepb.LaterEvent) {
+	repository := order.GetRepository()
 	for _, r := range all.Returns {
 		events = append(events, &nodepb.LaterEvent{AtMillis: r.FoundAtMillis, Kind: "returned", Subject: repository})
 		if r.DeletedAtMillis != 0 {
 			events = append(events, &nodepb.LaterEvent{AtMillis: r.DeletedAtMillis, Kind: "returned_deleted", Subject: repository})
 		}
 	}
+	if registry.OrderedAgain(order.GetTerms()) { // it has the open places of the first order, whose events say that they have ended
+		return events
+	}
+
 	for _, t := range all.Traced {
 		events = append(events, &nodepb.LaterEvent{AtMillis: t.AtMillis, Kind: "traced", Subject: t.Repository, Detail: fmt.Sprint(t.Order)})
 	}
