@@ -123,8 +123,8 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 			{texts: regexp.MustCompile(`only some of the records|the centre and all its records|只能恢复一部分档案|本中心和全部档案都能恢复`)},
 			{texts: regexp.MustCompile(`("Submissions that wait [^"]*",)?"Some or all of|("有 1 份移交件还在等待登记[^"]*",)?"本中心的紧急告警`)},
 
-			// The submissions of registered records come back, but not that of a blocked one, whose sealed values cannot be read.
-			{leaves: those(func(m withID) bool { return m.GetId() == c.undecided || m.GetId() == c.blocked })},
+			// The submissions of registered records come back.
+			{leaves: those(func(m withID) bool { return m.GetId() == c.undecided })},
 		},
 	}
 

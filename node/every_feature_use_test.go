@@ -49,7 +49,7 @@ type usedCentre struct {
 	unitKey ed25519.PrivateKey
 	secret  identity.Secret
 
-	undecided, blocked string // IDs of submissions
+	undecided string // ID of a submission
 
 	// values are what the calls that read are asked about, by "field" or "Service.field".
 	values map[string][]string
@@ -469,7 +469,6 @@ func (c *usedCentre) holdAndBlock() {
 	c.do(custodian.Disposals.Hold(ctx, &nodepb.HoldRecordRequest{Number: c.register("涉诉合同", expiredTerms()...), Reason: "诉讼"}))
 
 	blocked := c.register("封存材料")
-	c.blocked = hex.EncodeToString(c.record(blocked).GetSubmission())
 	c.awaitFileLists()
 	c.do(custodian.Purges.Block(ctx, &nodepb.BlockRecordRequest{Number: blocked, Reason: "待查"}))
 	c.note("text", "封存材料")

@@ -68,6 +68,14 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.Destroyed(t, all[1])
 			o.waits("destroyed", "unit", all[1].GetNumber())
 		},
+		"same_file": func(t *testing.T, o *office) {
+			others := o.RecordsOf(t, o.HandIn(t, "330000/other", "三号高地", "", ""))[0]
+			id := o.Received(t, "三号高地")
+			o.Certify(t)
+			o.ListItems(t)
+			o.FinishPurge(t, o.Block(t, others.GetNumber()))
+			o.waits("same_file", "unit", intake.ReceiptNumber(id.Hex()), "保密工作机构")
+		},
 		"later_decisions": func(t *testing.T, o *office) {
 			o.Jump(t, "330100", true)
 			o.waits("later_decisions", staff, "/members/later-decisions")

@@ -306,6 +306,20 @@ func TestWaitingScanOutlastsABlock(t *testing.T) {
 	must(t, c.Ingest.NotBlocked(id), c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil))
 }
 
+func TestAPurgeReportListsAWaitingScan(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newScanning(t)
+	id, err := c.Rescan.Submit(c.staff, c.batch("新发现的附件"))
+	must(t, err)
+	fixture.Until(t, "the scan is inspected", func() bool { return c.State(t, id).Phase == intake.Inspected })
+
+	c.FinishPurge(t, c.Block(t, c.rec.GetNumber()))
+	must(t, errorOf(c.Purge.Jobs()[1].Run(t.Context())))
+	purged := leftovers{purging: purging{c.Centre, t, c.rec}}
+	purged.wantLine(purged.report(), "erased", receiptOf(id))
+}
+
 func TestCorrectionToControlledEndsTheOpening(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"crypto/ed25519"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -59,5 +60,34 @@ func TestTransferFormCarriesConfirmationsAndNamesItsReviewer(t *testing.T) {
 				t.Errorf("%q: the form lacks %s:\n%s", asked, want, page)
 			}
 		}
+	}
+}
+
+func TestATransferWithABlockedRecordKeepsItsTermsAndSaysWhyItWaits(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
+	rec, other := c.Listed("table", twoItemsKeptFor("30年")), c.Listed("table", threeItems())
+	s, officer := transfer.Server{Service: c.Transfers}, c.Caller(t, "registrar", identity.Registrar)
+	signed := c.Transferred(t, rec.GetNumber())
+	wantTerm := func(when string) {
+		t.Helper()
+		r, err := s.Form(officer, &nodepb.TransferFormRequest{Id: signed, Forms: []string{"all"}})
+		if err != nil || !regexp.MustCompile("30 ?年").Match(r.GetPage()) {
+			t.Errorf("%s, the form lacks the retention term: %v\n%s", when, err, r.GetPage())
+		}
+	}
+
+	wantTerm("as signed")
+	block := c.Block(t, rec.GetNumber())
+	wantTerm("during the block")
+	c.FinishPurge(t, block)
+	wantTerm("after the purge")
+
+	x, err := s.Open(officer, &nodepb.OpenTransferRequest{Unit: "330000/unit", Numbers: []string{other.GetNumber()}})
+	must(t, err)
+	c.Block(t, other.GetNumber())
+	_, err = s.Opinion(c.Caller(t, "unit", identity.Registrant), &nodepb.OpeningOpinionRequest{Id: x.GetId(), Opening: intake.OpeningOpen})
+	if err == nil || !strings.Contains(err.Error(), "blocked or purged") {
+		t.Errorf("the opinion OPEN: %v; want it refused for the block", err)
 	}
 }

@@ -81,6 +81,14 @@ func TestMediumIsUncertainWhileAManifestIsLost(t *testing.T) {
 		t.Errorf("the task is %q; want it and the certificate to say which medium is uncertain", text)
 	}
 
+	sets, errSets := v.Show(v.ctx, nil)
+	listed, err := offsite.CarriersServer{Service: v.Offsite}.List(v.ctx, nil)
+	must(t, errSets, err)
+	inDoubt := slices.Equal(sets.GetSets()[0].GetUncertain(), []string{notes[0].GetNumber()})
+	if media := listed.GetMedia(); !inDoubt || media[0].GetUncertain() || !media[1].GetUncertain() {
+		t.Errorf("the lists are %v and %v; want the second medium as uncertain", sets, media)
+	}
+
 	fixture.Must(t, os.CopyFS(v.manifestsFolder(), os.DirFS(away)))
 	order, page = certificateAfterDiscovery(t, v.Centre, id)
 	if !slices.Equal(order.GetCarriers(), first) || !strings.Contains(page, "need not be destroyed") || strings.Contains(task(), notes[0].GetNumber()) {

@@ -84,6 +84,7 @@ import (
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
+	"dengbei/replication/carrier"
 )
 
 // OpenStores opens the files that only services use. The registry's state and the ledger must be open.
@@ -269,6 +270,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Raft: c.Raft,
 		Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Holdings: l.Holdings, Replicator: l.Replicator, Links: s.Links,
 		Catalogue: s.Catalogue, Storage: l.Storage, Cluster: s.Cluster, PutBack: s.Witnessing.HasOtherHistory,
+		Outdated: func(ctx context.Context, all *carrier.Inventory) (offsite.Outdated, error) {
+			return s.Whereabouts.Outdated(ctx, all)
+		},
 	})
 	if err != nil {
 		return err
@@ -403,7 +407,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Imports: s.Imports, Settings: s.Settings,
 		Restricted: p.Rollback.Restricted, Audit: p.Oversight.Note, ReadCopy: p.ReadLogbookCopy, ReportedNames: s.Superior.FormerNames,
-		Incidents: c.Incidents, SignPolicy: s.Cluster.SignApproval, Decisions: s.CarriedDecisions(),
+		Incidents: c.Incidents, SignPolicy: s.Cluster.SignApproval, Decisions: s.CarriedDecisions(), Remains: s.Remains,
 	})
 	if err != nil {
 		return err
@@ -449,6 +453,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Offline = offline.New(offline.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,
 		Offsite: s.Offsite, Info: s.Info, Retrieval: s.Retrieval, Recovery: s.Recovery, Audit: p.Oversight.Note, Export: p.Export,
+		Whereabouts: s.Whereabouts,
 	})
 	s.Readiness = &readiness.Service{
 		Centre: c.Config.Centre, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite,

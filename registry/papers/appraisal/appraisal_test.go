@@ -162,7 +162,7 @@ func TestTextsAreComplete(t *testing.T) {
 		"scope_count": true, "scope_size": true, "not_deleted": true, "away": true, "locked": true, "locked_until": true,
 		"other.former_holder": true, "other.given_up_carrier": true, "other.given_out": true, "other.conversion": true, "other.version": true,
 		"incomplete": true, "other.untraced": true, "other.unlisted_packs": true, "other.volume": true, "other.unknown_media": true,
-		"other.submission": true, "other.store": true, "other.returned": true, "had_none": true}
+		"other.missing_key": true, "other.submission": true, "other.store": true, "other.returned": true, "had_none": true}
 	for _, m := range regexp.MustCompile(`\.T "([a-z_.]+)"`).FindAllStringSubmatch(pageHTML, -1) {
 		used[m[1]] = true
 	}

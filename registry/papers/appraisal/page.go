@@ -99,14 +99,14 @@ type Release struct {
 }
 
 // OtherCopy may have destroyed content, and is beyond the reach of the order. It keeps a certificate open through an incomplete [Copy],
-// or if its kind is returned, unknown_media, submission or store.
+// or if its kind is returned, unknown_media, missing_key, submission or store.
 type OtherCopy struct {
 	Kind, Subject string
 	Times         uint32
 	LastAt        time.Time
 }
 
-func openKinds() []string { return []string{"returned", "unknown_media", "submission", "store"} }
+func openKinds() []string { return []string{"returned", "unknown_media", "missing_key", "submission", "store"} }
 
 // Copy is a copy at a centre.
 type Copy struct {

@@ -51,7 +51,8 @@ type carrierView struct {
 	Place      string   `json:"place,omitempty"`
 	Faults     []string `json:"faults,omitempty"`
 	GivenUp    string   `json:"given_up,omitempty"`
-	Outdated   bool     `json:"outdated,omitempty"` // it has destroyed content
+	Outdated   bool     `json:"outdated,omitempty"`  // it has destroyed content
+	Uncertain  bool     `json:"uncertain,omitempty"` // it only may have that
 	Image      string   `json:"image,omitempty"`
 	Left       uint64   `json:"left_bytes,omitempty"` // for the next carrier, after a writing
 }
@@ -61,7 +62,7 @@ func carrierOf(c *nodepb.Carrier) (carrierView, error) {
 	v := carrierView{
 		Number: d.Number, State: "sound", Medium: string(d.Medium), Set: d.Set, Repository: d.Repository, Files: d.Files, Bytes: max(uint64(d.SizeBytes), c.GetSizeBytes()),
 		Written: term.Instant(d.Written.UnixMilli()), Read: term.Instant(c.GetReadAtMillis()), Place: c.GetPlace(), Faults: c.GetFaults(), GivenUp: c.GetGivenUp(),
-		Outdated: c.GetOutdated(), Image: c.GetImage(),
+		Outdated: c.GetOutdated(), Uncertain: c.GetUncertain(), Image: c.GetImage(),
 	}
 	switch {
 	case v.GivenUp != "":
@@ -394,7 +395,8 @@ func carrierListCommand(a *cli.App) *cobra.Command {
 			Carriers  []carrierView `json:"carriers"`
 			Unwritten []unwritten   `json:"unwritten"`
 			Samplings []sampling    `json:"samplings"`
-		}{[]carrierView{}, []unwritten{}, []sampling{}}
+			Unknown   string        `json:"unknown_media,omitempty"` // days of the reports that cannot be read
+		}{[]carrierView{}, []unwritten{}, []sampling{}, r.GetUnknownMedia()}
 		plain := slices.DeleteFunc(r.GetCarriers(), func(c *nodepb.Carrier) bool { return c.GetPartOf() != "" })
 		for _, x := range append(plain, r.GetMedia()...) {
 			one, err := carrierOf(x)
@@ -413,6 +415,9 @@ func carrierListCommand(a *cli.App) *cobra.Command {
 			fmt.Fprintln(w, "NUMBER\tSTATE\tMEDIUM\tSET\tREPOSITORY\tSIZE\tWRITTEN\tREAD\tPLACE")
 			for _, x := range v.Carriers {
 				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", x.Number, x.State, x.Medium, x.Set, x.Repository, term.ByteCount(x.Bytes), x.Written, x.Read, term.Safe(x.Place))
+			}
+			if v.Unknown != "" {
+				fmt.Fprintf(w, "carriers of %s may be missing here, because their key is: recover with the newest shares, or check each\n", v.Unknown)
 			}
 			for _, x := range v.Unwritten {
 				fmt.Fprintf(w, "about %s of %s are on no carrier of set %s\n", term.ByteCount(x.Bytes), x.Repository, x.Set)

@@ -37,13 +37,14 @@ encrypted backup of the configuration and the registry. The node writes and read
 
 func setListCommand(a *cli.App) *cobra.Command {
 	type set struct {
-		Name     string   `json:"name"`
-		Readable bool     `json:"readable"`
-		Media    []string `json:"media"`
-		Records  uint64   `json:"records"`
-		Imaged   uint64   `json:"imaged_records"`
-		Escrowed bool     `json:"escrowed"`
-		Outdated []string `json:"outdated"`
+		Name      string   `json:"name"`
+		Readable  bool     `json:"readable"`
+		Media     []string `json:"media"`
+		Records   uint64   `json:"records"`
+		Imaged    uint64   `json:"imaged_records"`
+		Escrowed  bool     `json:"escrowed"`
+		Outdated  []string `json:"outdated"`
+		Uncertain []string `json:"uncertain,omitempty"` // those of the outdated that only may have destroyed content
 	}
 	cmd := &cobra.Command{Use: "list", Short: "show how many records each set has", Args: cobra.NoArgs}
 	return a.WithClient(cli.AsOperator, cmd, func(ctx context.Context, c *rpc.Client, _ []string) error {
@@ -56,12 +57,20 @@ func setListCommand(a *cli.App) *cobra.Command {
 			Sets    []set  `json:"sets"`
 		}{r.GetRecords(), []set{}}
 		for _, x := range r.GetSets() {
-			v.Sets = append(v.Sets, set{x.GetName(), x.GetReadable(), term.OrEmpty(x.GetMedia()), x.GetRecords(), x.GetImagedRecords(), x.GetEscrowed(), term.OrEmpty(x.GetOutdated())})
+			v.Sets = append(v.Sets, set{
+				x.GetName(), x.GetReadable(), term.OrEmpty(x.GetMedia()), x.GetRecords(), x.GetImagedRecords(), x.GetEscrowed(),
+				term.OrEmpty(x.GetOutdated()), x.GetUncertain(),
+			})
 		}
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintln(w, "SET\tMEDIUM\tREADABLE\tESCROWED\tRECORDS\tWITH IMAGES\tTO DESTROY")
 			for _, x := range v.Sets {
 				fmt.Fprintf(w, "%s\t%s\t%t\t%t\t%d/%d\t%d\t%s\n", x.Name, strings.Join(x.Media, ","), x.Readable, x.Escrowed, x.Records, v.Records, x.Imaged, strings.Join(x.Outdated, ","))
+			}
+			for _, x := range v.Sets {
+				if len(x.Uncertain) > 0 {
+					fmt.Fprintf(w, "%s only may have destroyed content: if a backup list is lost, recover from these first\n", strings.Join(x.Uncertain, ", "))
+				}
 			}
 		})
 	})

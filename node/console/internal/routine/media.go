@@ -37,6 +37,8 @@ func (r *Request) carrierState(c *nodepb.Carrier) Cell {
 		return Cell{Text: r.Text("carrier.lost"), Note: d.GetMethod()}
 	case d != nil:
 		return Cell{Text: r.Text("carrier.destroyed"), Note: r.Text("carrier.witnessed", day(d.GetAtMillis()), r.list(d.GetWitnesses()))}
+	case c.GetUncertain():
+		return Cell{Text: r.Text("carrier.uncertain"), Mood: look, Note: r.Text("carrier.uncertain_why")}
 	case c.GetOutdated():
 		return Cell{Text: r.Text("carrier.outdated"), Mood: bad, Note: c.GetGivenUp()}
 	case c.GetGivenUp() != "":
@@ -58,6 +60,9 @@ func media(r *Request) error {
 	}
 	r.offlineSets()
 	var due []string
+	if days := all.GetUnknownMedia(); days != "" {
+		due = append(due, r.Text("media.unknown", days))
+	}
 	for _, u := range all.GetUnwritten() {
 		due = append(due, r.Text("media.unwritten", r.Name(u.GetRepository()), r.Size(u.GetSizeBytes()), strings.ToUpper(u.GetSet())))
 	}

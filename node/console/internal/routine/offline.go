@@ -43,8 +43,12 @@ func (r *Request) offlineSets() {
 		if x.GetImagedRecords() > x.GetRecords() {
 			has.Note = r.Text("offline.imaged", x.GetImagedRecords())
 		}
-		if len(x.GetOutdated()) > 0 {
-			has.Note += r.Text("offline.outdated", r.list(x.GetOutdated()))
+		isUncertain := func(number string) bool { return slices.Contains(x.GetUncertain(), number) }
+		if certain := slices.DeleteFunc(x.GetOutdated(), isUncertain); len(certain) > 0 {
+			has.Note += r.Text("offline.outdated", r.list(certain))
+		}
+		if len(x.GetUncertain()) > 0 {
+			has.Note += r.Text("offline.uncertain", r.list(x.GetUncertain()))
 		}
 		if x.GetReadable() {
 			name.Note = r.word("set_kind", "readable")

@@ -185,6 +185,9 @@ func showPurge(r *Request) error {
 		}
 	}
 	s = r.table("purge.sharing", "purge.none", "column.number", "purge.link")
+	if slices.ContainsFunc(p.GetOpenPlaces(), func(c *nodepb.OtherCopy) bool { return c.GetKind() == "missing_key" }) {
+		s.Empty = r.Text("purge.sharing_unknown")
+	}
 	for _, x := range p.GetSharing() {
 		s.row(r.record(x.GetNumber(), ""), text(r.word("purge.link", x.GetRelation())))
 	}

@@ -92,6 +92,7 @@ func Kinds() map[string]Kind {
 		"certificate":     {"", "records", "records/{}/certificate", "", InBatches | MereNotice},
 		"blocked":         {"", "records/{}", "", "", Explained | MereNotice},
 		"purged":          {"", "records/{}", "", "", Explained | MereNotice},
+		"same_file":       {"", "submissions", "", "", Explained | MereNotice},
 		"destroyed":       {"", "records", "", "", Explained | MereNotice},
 		"own_correction":  {"", "submissions?state=returned", delivery, "", InBatches},
 		"own_parts":       {"", "submissions?state=announced", delivery, "", InBatches},

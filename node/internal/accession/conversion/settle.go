@@ -11,8 +11,10 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/logbook"
+	"dengbei/registry"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 )
 
 // settle decides on the pending results as their inspections end, and returns when none is pending.
@@ -78,7 +80,7 @@ func (s *Service) decide(p pending, state intake.State) error {
 		return err
 	}
 	f := faultOf(report)
-	if !convertible(original, p.Item) {
+	if !convertible(original, p.Item) && !mayBeUnblocked(original) {
 		f = &failure{Reason: reasonWithdrawn}
 	}
 	switch {
@@ -87,11 +89,16 @@ func (s *Service) decide(p pending, state intake.State) error {
 			return err
 		}
 		return s.conclude(p, f, "")
-	case report.Overall == fournature.Pending, report.Secret(), state.OfficerOnly:
+	case report.Overall == fournature.Pending, report.Secret(), state.OfficerOnly, mayBeUnblocked(original):
 		return s.conclude(p, nil, "")
 	default:
 		return s.c.Pipeline.Decide(p.Submission, "accept", s.current().By, nil)
 	}
+}
+
+// mayBeUnblocked reports a record that is blocked and not purged. A block deletes nothing, so its conversions wait, and are withheld.
+func mayBeUnblocked(rec *registrypb.Record) bool {
+	return registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0
 }
 
 // faultOf returns what an inspection has against a result, or nil.
@@ -142,10 +149,18 @@ func (s *Service) conclude(p pending, f *failure, number string) error {
 func (s *Service) eraseUnwanted(context.Context) error {
 	for _, sub := range s.c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected, intake.Returned, intake.Refused}}) {
 		source, err := recordinfo.SourceOf(s.c.Ledger.State(), sub.Batch)
-		if source != nil && (sub.Phase != intake.Inspected || !convertible(source.Record, source.Item)) {
-			err = s.c.Quarantine.Erase(sub.ID)
-		}
 		if err != nil {
+			return err
+		}
+		if source == nil {
+			continue
+		}
+
+		mayBeRegistered := convertible(source.Record, source.Item) || mayBeUnblocked(source.Record)
+		if sub.Phase == intake.Inspected && mayBeRegistered {
+			continue
+		}
+		if err := s.c.Quarantine.Erase(sub.ID); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/status/message"
+	"dengbei/registry"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -117,7 +118,7 @@ func (s *Service) restoreRegistered(ctx context.Context, first *registrypb.Recor
 		return err
 	}
 	if _, here := s.quarantine.Summary(id); !here && !first.GetReportPurged() {
-		if err := s.putRegistered(ctx, id, first); err != nil {
+		if err := s.putRegistered(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -129,11 +130,21 @@ func (s *Service) restoreRegistered(ctx context.Context, first *registrypb.Recor
 	return err
 }
 
-func (s *Service) putRegistered(ctx context.Context, id digest.Digest, first *registrypb.Record) error {
+func (s *Service) putRegistered(ctx context.Context, id digest.Digest) error {
 	all, err := s.ledger.State().RecordsBySubmission(s.cfg.Centre, id.Bytes())
 	if err != nil {
 		return err
 	}
+	for i, rec := range all { // the quarantine keeps the state of a blocked one, and views withhold it
+		if !registry.Blocked(rec) {
+			continue
+		}
+		if all[i], err = s.ledger.State().BehindBlock(rec.GetSeq()); err != nil {
+			return err
+		}
+	}
+
+	first := all[0]
 	h := s.historyOf(first)
 	st := intake.State{
 		Summary: intake.Summary{

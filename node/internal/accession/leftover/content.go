@@ -46,6 +46,7 @@ type content struct {
 	recordPaths map[string]bool
 	titles      map[string]bool // of the records
 
+	losses    []Loss
 	units     map[string]bool
 	corrected map[digest.Digest]bool // the submissions that the records' own have corrected; true if they go whatever they have
 	purge     bool
@@ -82,9 +83,10 @@ func (s *Service) contentOf(ctx context.Context, losses ...Loss) *content {
 	return c
 }
 
-// addOrigin adds the units of a record, and the submissions that its own has corrected.
+// addOrigin adds a record, its units, and the submissions that its own has corrected.
 func (s *Service) addOrigin(c *content, loss Loss) {
 	rec := loss.Record
+	c.losses = append(c.losses, loss)
 	c.purge, c.units[rec.GetRegistrant()], c.units[registry.CurrentUnit(rec)] = loss.Purge, true, true
 	if id, err := digest.FromBytes(digest.SHA256, rec.GetSubmission()); err == nil {
 		for _, earlier := range s.c.Quarantine.Corrected(id) {

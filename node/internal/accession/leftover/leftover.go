@@ -75,6 +75,11 @@ func isTurnedDown(sub *intake.Summary) bool {
 	return sub.Phase == intake.Returned || sub.Phase == intake.Refused
 }
 
+// isBare reports a submission of which a recovery has brought back only the state. It has nothing of any item.
+func (s *Service) isBare(sub *intake.Summary) bool {
+	return sub.Freed && s.c.Quarantine.DescriptionBytes(sub.ID) == 0
+}
+
 // candidate is a submission that may have an item. Of a delivery that broke off, only the ID, the registrant and the times are known.
 type candidate struct {
 	intake.Summary
@@ -85,7 +90,9 @@ type candidate struct {
 func (s *Service) candidates() (all []candidate, unread bool) {
 	unregistered := slices.DeleteFunc(intake.Phases(), func(p intake.Phase) bool { return p == intake.Registered })
 	for _, sub := range s.c.Quarantine.List(intake.Filter{Phases: unregistered, Except: func(sub *intake.Summary) bool { return !isCandidate(sub) }}) {
-		all = append(all, candidate{Summary: sub})
+		if !s.isBare(&sub) {
+			all = append(all, candidate{Summary: sub})
+		}
 	}
 
 	unfinished, err := s.c.Quarantine.Unfinished()
@@ -118,7 +125,7 @@ func (s *Service) find(ctx context.Context, losses []Loss) *List {
 			continue
 		}
 		if len(list.Entries) < maxEntries {
-			list.Entries = append(list.Entries, entry{ID: sub.ID, Fate: f})
+			list.Entries = append(list.Entries, newEntry(&sub, f))
 			continue
 		}
 

@@ -11,11 +11,11 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// fate is what an order does to a submission once that is turned down. One that waits is never touched.
+// fate is what an order does to a submission once that is turned down. A unit's that waits is never touched.
 type fate string
 
 const (
-	erase fate = "erase" // it was a delivery of the record itself
+	erase fate = "erase" // it was a delivery of the record itself, or the centre has made it of an item
 	free  fate = "free"  // it still waits; its files go once an officer turns it down, and its description stays
 	keep  fate = "keep"  // it has other content or is another unit's, so only an officer's word deletes it
 )
@@ -24,6 +24,14 @@ type entry struct {
 	ID   digest.Digest `json:"id"`
 	Fate fate          `json:"fate"`
 	Late bool          `json:"late,omitempty"` // it came after the order, so the inspection asks about it, and it is not withheld
+	Unit string        `json:"unit,omitempty"` // that has sent it, and is told of a purge
+}
+
+func newEntry(sub *candidate, f fate) entry {
+	if isDerived(&sub.Summary) {
+		return entry{ID: sub.ID, Fate: f}
+	}
+	return entry{ID: sub.ID, Fate: f, Unit: sub.Registrant}
 }
 
 // List is what was found for an order in the quarantine of one server.
@@ -36,7 +44,7 @@ type List struct {
 
 const (
 	sealedList = "quarantine" // the sealed field of an order or a later search, with a [List] as JSON
-	maxEntries = 100          // in one command, of which they take 10 KB
+	maxEntries = 100          // in one command, of which they take 15 KB
 )
 
 // IDs returns those of the listed submissions.
@@ -81,6 +89,18 @@ func (all Lists) withholds(id digest.Digest) bool {
 	return slices.ContainsFunc(all, func(l *List) bool {
 		return slices.ContainsFunc(l.Entries, func(e entry) bool { return e.ID == id && !e.Late })
 	})
+}
+
+// SentBy returns the listed submissions of a unit.
+func (all Lists) SentBy(unit string) (ids []digest.Digest) {
+	for _, list := range all {
+		for _, e := range list.Entries {
+			if e.Unit == unit && !slices.Contains(ids, e.ID) {
+				ids = append(ids, e.ID)
+			}
+		}
+	}
+	return ids
 }
 
 // ListsOf returns what was sealed with an order, and what was listed since. It is nil without the key, and for an order that names no record.

@@ -36,7 +36,13 @@ func (like likeness) mayBeRemade(sub *intake.Summary) bool {
 // fateOf returns what an order for some content does to a submission, or "" if that has nothing of it. With an error, the answer goes
 // by what could be read.
 func (s *Service) fateOf(ctx context.Context, c *content, sub *intake.Summary, unpack bool) (fate, error) {
+	isMade, errOrigin := s.isMadeOf(c, sub)
+	if isMade {
+		return erase, errOrigin
+	}
+
 	like, err := s.compare(ctx, c, sub, unpack)
+	err = errors.Join(errOrigin, err)
 	goesAnyway, corrected := c.corrected[sub.ID]
 	sameUnit := c.units[sub.Registrant]
 
@@ -57,7 +63,7 @@ func (s *Service) fateOf(ctx context.Context, c *content, sub *intake.Summary, u
 }
 
 func (s *Service) compare(ctx context.Context, c *content, summary *intake.Summary, unpack bool) (like likeness, _ error) {
-	if summary.Freed && s.c.Quarantine.DescriptionBytes(summary.ID) == 0 { // a recovery has brought back only its state
+	if s.isBare(summary) {
 		return like, nil
 	}
 	var sub *intake.Submission

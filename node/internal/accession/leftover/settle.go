@@ -50,6 +50,9 @@ func (s *Service) carryOut(e entry) error {
 	if !here && e.Fate == erase {
 		return s.c.Quarantine.Discard(e.ID)
 	}
+	if isDerived(&sub) && sub.Phase == intake.Inspected && e.Fate == erase { // it can never be registered
+		return s.c.Quarantine.Erase(e.ID)
+	}
 	if !here || !isTurnedDown(&sub) || e.Fate == keep {
 		return nil
 	}
@@ -80,4 +83,16 @@ func (s *Service) Erase(id digest.Digest) error {
 	}
 	s.named.Delete(id)
 	return s.c.Quarantine.Erase(id)
+}
+
+// EraseRestored removes what a recovery has brought back of the submissions on a list that were erased, or were to be. It may be repeated.
+func (s *Service) EraseRestored(list *List, wasErased func(digest.Digest) bool) (failed error) {
+	for _, e := range list.Entries {
+		sub, here := s.c.Quarantine.Summary(e.ID)
+		isRestored := here && isTurnedDown(&sub) && s.isBare(&sub)
+		if isRestored && (e.Fate == erase || wasErased(e.ID)) {
+			failed = errors.Join(failed, s.c.Quarantine.Erase(e.ID))
+		}
+	}
+	return failed
 }

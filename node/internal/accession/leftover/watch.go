@@ -135,7 +135,8 @@ func (w *Watch) verdictOn(ctx context.Context, sub *candidate) (verdict, error) 
 
 // entryOf erases nothing that came after the order: its unit is still to learn why it is turned down, or may go on sending it.
 func (w *Watch) entryOf(sub *candidate, f fate) entry {
-	e := entry{ID: sub.ID, Fate: f, Late: sub.ReceivedAt.UnixMilli() > w.order.GetReleasedAtMillis()}
+	e := newEntry(sub, f)
+	e.Late = sub.ReceivedAt.UnixMilli() > w.order.GetReleasedAtMillis()
 	if e.Late && f == erase {
 		e.Fate = free
 	}

@@ -77,8 +77,14 @@ func (r *report) sets(ctx context.Context) (measurement, error) {
 			}
 		}
 	}
-	return judge(1+offsite+offline >= 3 && optical > 0,
-		r.T("sets.is", "records", status.GetRecords(), "offsite", offsite, "offline", offline, "optical", optical, "most", most)), err
+
+	met := 1+offsite+offline >= 3 && optical > 0
+	unread, errUnread := r.s.Offsite.UnreadReports()
+	if !met && len(unread) > 0 {
+		return r.unmeasured("sets.unknown"), errors.Join(err, errUnread)
+	}
+	text := r.T("sets.is", "records", status.GetRecords(), "offsite", offsite, "offline", offline, "optical", optical, "most", most)
+	return judge(met, text), errors.Join(err, errUnread)
 }
 
 func (r *report) appraisals(ctx context.Context) (measurement, error) {

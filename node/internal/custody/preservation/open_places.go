@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/store/snapshotpath"
@@ -64,14 +65,20 @@ func (o *OpenPlaces) addRemains(d *registrypb.Deletion) {
 	}
 }
 
-// affect reports whether a member may still have the content. Any holder may have the packs of an untraced repository.
+// affect reports whether a member may still have the content. Any holder may have the packs of an untraced repository, and an order
+// that cannot be opened may have named one.
 func (o OpenPlaces) affect(serverID string) bool {
-	return o.areAt(serverID) || slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return c.GetKind() == openUntraced })
+	return o.areAt(serverID) || o.LackKey() || slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return c.GetKind() == openUntraced })
 }
 
 // areAt reports whether a place is on a member's own storage.
 func (o OpenPlaces) areAt(serverID string) bool {
 	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return strings.HasPrefix(c.GetSubject(), serverID+" ") })
+}
+
+// LackKey reports whether something that is registered about the deletion cannot be opened.
+func (o OpenPlaces) LackKey() bool {
+	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return c.GetKind() == remains.MissingKey })
 }
 
 // HasUnknownMedia reports whether the list of the carriers with the content may be incomplete.
@@ -226,7 +233,7 @@ func (s *Service) SealOpen(c *registrypb.ReleaseRecords, open OpenPlaces) (err e
 func (s *Service) openPlaces(x *registrypb.Release, deletions []*registrypb.Deletion) (open OpenPlaces) {
 	hidden, err := s.keys.OpenHidden(x.GetSealed())
 	if err != nil && len(x.GetSealed()) > 0 && storage.IsDestruction(x) { // what cannot be read may have named some
-		open.AddUntraced(x.GetRepository())
+		open.Add(&nodepb.OtherCopy{Kind: remains.MissingKey, Subject: x.GetRepository()})
 	}
 	for line := range strings.Lines(hidden.Fields[hiddenOpen]) {
 		kind, subject, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -7,9 +7,11 @@ import (
 
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
 	"dengbei/registry"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -28,6 +30,11 @@ func (s *Service) DueOfUnit(unit string, now time.Time) (items []*nodepb.DueItem
 			return nil, err
 		}
 		if !preservation.Concerns(unit, rec) {
+			notices, err := s.noticesOfOthers(unit, p)
+			if err != nil {
+				return nil, err
+			}
+			items = append(items, notices...)
 			continue
 		}
 
@@ -38,6 +45,30 @@ func (s *Service) DueOfUnit(unit string, now time.Time) (items []*nodepb.DueItem
 		items = append(items, call.Remind(item, s.withItems(text, rec, p)))
 	}
 	return items, err
+}
+
+// noticesOfOthers tells a unit that submissions of its own had a file of a purged record which is not its own. It still has that file. The
+// notice names nothing of the record.
+func (s *Service) noticesOfOthers(unit string, p *registrypb.Purge) ([]*nodepb.DueItem, error) {
+	state := s.c.Ledger.State()
+	if p.GetPurgedAtMillis() == 0 || state.CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
+		return nil, nil
+	}
+	orders, err := state.PurgeOrders(p)
+	if err != nil {
+		return nil, err
+	}
+	lists, err := s.c.Leftovers.ListsOf(storage.NamingOrder(orders))
+
+	var receipts []string
+	for _, id := range lists.SentBy(unit) {
+		receipts = append(receipts, intake.ReceiptNumber(id.Hex()))
+	}
+	if len(receipts) == 0 || err != nil {
+		return nil, err
+	}
+	notice := &nodepb.DueItem{Kind: "same_file", Subject: unit, Count: uint32(len(receipts)), SinceMillis: p.GetPurgedAtMillis()}
+	return []*nodepb.DueItem{call.Remind(notice, message.New("due.own_same_file", "submissions", preservation.Listed(receipts)))}, nil
 }
 
 // withItems adds to a notice which items are classified, and what has become of the others.

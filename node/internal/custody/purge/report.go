@@ -62,6 +62,9 @@ func (r *report) HasUnknownMedia() bool {
 	return preservation.OpenPlaces(r.Purge.GetOpenPlaces()).HasUnknownMedia()
 }
 
+// LacksKey reports whether the order or one of its searches cannot be opened.
+func (r *report) LacksKey() bool { return preservation.OpenPlaces(r.Purge.GetOpenPlaces()).LackKey() }
+
 // ListedMedia returns the carriers that were listed at the order, and are still to be destroyed.
 func (r *report) ListedMedia() page.Media {
 	return slices.DeleteFunc(slices.Clone(r.Media), func(m page.Medium) bool { return !m.Left() || !m.FoundAt.IsZero() })

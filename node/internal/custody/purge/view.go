@@ -146,8 +146,9 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	awaitsAgain := centres.noteAgain(s.c.ServerID, again)
 
 	v.Countersigner = named.GetTerms().GetCountersigner()
-	shared := sharing{Unread: true}
-	_ = json.Unmarshal([]byte(s.field(named.GetSealed(), sealedSharing)), &shared) // without the key it stays unread
+	hidden, errKey := s.c.Keys.OpenHidden(named.GetSealed())
+	shared := sharing{Unread: errKey == nil} // a missing key is among the open places
+	_ = json.Unmarshal([]byte(hidden.Fields[sealedSharing]), &shared)
 	v.Uncompared, v.ContentUnread, v.DamagedRepositories = uint32(shared.Uncompared), shared.Unread, shared.Damaged
 	v.UnsearchedRepositories = shared.Unsearched
 	for _, number := range slices.Sorted(maps.Keys(shared.Links)) {

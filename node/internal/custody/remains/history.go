@@ -18,6 +18,9 @@ const (
 	openStore      = "store"      // its path in the data directory
 )
 
+// MissingKey is the kind of open place that stands for an order or a search which this centre cannot open. Its subject is the repository.
+const MissingKey = "missing_key"
+
 // sealedSearch is the sealed field of a search, with a [nodepb.PlaceSearch] as JSON.
 const sealedSearch = "search"
 
@@ -25,6 +28,7 @@ const sealedSearch = "search"
 type history struct {
 	lists    leftover.Lists
 	searches []*nodepb.PlaceSearch // oldest first
+	unread   bool                  // a search is sealed to a key that this centre lacks
 }
 
 // Show returns the registered searches after an order, and the places in which content is known to remain.
@@ -34,7 +38,11 @@ func (s *Service) Show(order *registrypb.Release) (searches []*nodepb.PlaceSearc
 		return nil, nil, err
 	}
 
-	for _, server := range h.servers() {
+	servers := h.servers()
+	if h.unread { // it may have cleared or named any place of an earlier server
+		servers, open = []string{s.c.ServerID}, []*nodepb.OtherCopy{{Kind: MissingKey, Subject: order.GetRepository()}}
+	}
+	for _, server := range servers {
 		open = append(open, h.openAt(server)...)
 	}
 	return h.searches, open, nil
@@ -53,7 +61,8 @@ func (s *Service) historyOf(order *registrypb.Release) (*history, error) {
 
 	h := &history{lists: lists}
 	for _, stored := range all {
-		hidden, _ := s.c.Keys.OpenHidden(stored.GetSealed()) // without its key it clears no place
+		hidden, err := s.c.Keys.OpenHidden(stored.GetSealed())
+		h.unread = h.unread || err != nil
 		if hidden.Fields[sealedSearch] == "" {
 			continue
 		}

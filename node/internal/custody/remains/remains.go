@@ -141,6 +141,9 @@ func (s *Service) search(ctx context.Context, order *registrypb.Release, paperOp
 	if err != nil {
 		return nil, false, err
 	}
+	if h.unread { // the others may have finished, and a paper takes nothing back
+		return changes, done, nil
+	}
 	for _, server := range left {
 		changes.Places = append(changes.Places, &nodepb.SearchedPlace{Name: server, Outcome: former})
 	}

@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/nodepb"
@@ -114,8 +113,6 @@ func (s *Service) contents(ctx context.Context, x *registrypb.Transfer, all []*r
 		sum.Merge(&item.Contents{Items: p.Items, Fonds: p.Fonds, Retention: p.Retention, FirstYear: p.Years[0], LastYear: p.Years[1], Rows: p.rows})
 	}
 
-	if slices.ContainsFunc(all, registry.Blocked) { // the others' values would pass for those of all
-		sum.Fonds, sum.Retention = nil, nil
-	}
+	s.c.Records.DropPartial(sum, all)
 	return sum, unlisted
 }

@@ -155,12 +155,11 @@ func (s Server) Opinion(ctx context.Context, req *nodepb.OpeningOpinionRequest) 
 		return nil, fmt.Errorf("a CONTROLLED opinion needs its reason: %w", rpc.ErrInvalid)
 	}
 	for i, r := range x.GetRecords() {
-		v, err := s.recordView(r.GetSeq())
-		if err != nil {
-			return nil, err
+		if c.GetOpenings()[i] != intake.OpeningOpen {
+			continue
 		}
-		if v.GetRestricted() && c.GetOpenings()[i] == intake.OpeningOpen {
-			return nil, message.New("transfer.restricted", "record", r.GetNumber()).Wrap(rpc.ErrInvalid)
+		if err := s.mayBeOpen(r); err != nil {
+			return nil, err
 		}
 	}
 	declared := Declared{strings.TrimSpace(req.GetDisclosure()), strings.TrimSpace(req.GetReclassification())}
@@ -168,6 +167,23 @@ func (s Server) Opinion(ctx context.Context, req *nodepb.OpeningOpinionRequest) 
 		return nil, err
 	}
 	return s.answer(ctx, x, c, req.GetReason(), declared)
+}
+
+// mayBeOpen returns why a record cannot get the opinion OPEN.
+func (s *Service) mayBeOpen(r *registrypb.TransferredRecord) error {
+	blocked, err := s.blocked(r.GetSeq())
+	if err != nil {
+		return err
+	}
+	if blocked {
+		return message.New("transfer.blocked", "record", r.GetNumber()).Wrap(rpc.ErrInvalid)
+	}
+
+	v, err := s.recordView(r.GetSeq())
+	if v.GetRestricted() {
+		return message.New("transfer.restricted", "record", r.GetNumber()).Wrap(rpc.ErrInvalid)
+	}
+	return err
 }
 
 // Inspect implements [nodepb.CustodyServer].

@@ -62,15 +62,18 @@ func noteOn(m Medium, number string) *nodepb.CarrierNote {
 
 // Reminder asks people to destroy some carriers, and says which of them are not known to have the content.
 func Reminder(left []string, notes []*nodepb.CarrierNote) *message.Message {
-	var uncertain []string
-	for _, n := range notes {
-		if n.GetUncertain() && slices.Contains(left, n.GetNumber()) {
-			uncertain = append(uncertain, n.GetNumber())
-		}
-	}
-
+	uncertain := uncertainOf(left, notes)
 	if len(uncertain) == 0 {
 		return message.New("due.carrier_disposal", "carriers", strings.Join(left, ", "))
 	}
 	return message.New("due.carrier_uncertain", "carriers", strings.Join(left, ", "), "uncertain", strings.Join(uncertain, ", "))
+}
+
+func uncertainOf(left []string, notes []*nodepb.CarrierNote) (numbers []string) {
+	for _, n := range notes {
+		if n.GetUncertain() && slices.Contains(left, n.GetNumber()) {
+			numbers = append(numbers, n.GetNumber())
+		}
+	}
+	return numbers
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry/life"
@@ -17,16 +16,22 @@ import (
 
 // discover finds what can still turn up after an order: media, and copies that were given out.
 func (s *Service) discover(ctx context.Context, order *registrypb.Release) ([]fact, error) {
+	media, err := s.discoverMedia(ctx, order)
+	if err != nil {
+		return nil, err
+	}
+	given, err := s.givenOut(order)
+	return slices.Concat(media, given), err
+}
+
+// discoverMedia finds the media of an order, and the days from which some may be unknown.
+func (s *Service) discoverMedia(ctx context.Context, order *registrypb.Release) ([]fact, error) {
 	media, err := s.media(ctx, order)
 	if err != nil {
 		return nil, err
 	}
 	days, err := s.unreadDays(order)
-	if err != nil {
-		return nil, err
-	}
-	given, err := s.givenOut(order)
-	return slices.Concat(media, []fact{{Kind: kindUnknownMedia, Value: days}}, given), err
+	return append(media, fact{Kind: kindUnknownMedia, Value: days}), err
 }
 
 func (s *Service) media(ctx context.Context, order *registrypb.Release) (facts []fact, _ error) {
@@ -120,12 +125,7 @@ func (s *Service) unreadDays(order *registrypb.Release) (string, error) {
 
 	until := order.GetReleasedAtMillis() + reportDelay.Milliseconds()
 	unread = slices.DeleteFunc(unread, func(at int64) bool { return at < since || at > until })
-	if len(unread) == 0 {
-		return "", nil
-	}
-
-	day := func(millis int64) string { return time.UnixMilli(millis).In(beijing.Zone).Format(time.DateOnly) }
-	return strings.Join(slices.Compact([]string{day(slices.Min(unread)), day(slices.Max(unread))}), " – "), nil
+	return offsite.Days(unread), nil
 }
 
 // maxTimes is how many times one fact has, so that it fits into an entry.

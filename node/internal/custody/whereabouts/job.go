@@ -50,7 +50,8 @@ func (w *watcher) run(ctx context.Context) (failed error) {
 	if applied == w.applied && !due {
 		return nil
 	}
-	if err := w.addOrders(); err != nil || len(w.orders) == 0 {
+	orders, err := w.ordersAfter(w.seen)
+	if w.orders = append(w.orders, orders...); err != nil || len(w.orders) == 0 {
 		return err
 	}
 	if recovering, err := w.c.Repositories.Recovering(); recovering || err != nil { // the keys and manifests that it lacks are on their way
@@ -93,34 +94,34 @@ func (s *Service) inventorySize() (inventorySize, error) {
 	return inventorySize{len(all.Entries()), len(unread)}, err
 }
 
-// addOrders notes the new orders of this centre that are on a paper.
-func (w *watcher) addOrders() error {
-	state := w.c.Ledger.State()
-	repositories, err := state.Repositories(w.c.Centre)
+// ordersAfter returns the orders of this centre that are on a paper, after the last one seen in each repository. It brings seen up to date.
+func (s *Service) ordersAfter(seen map[string]uint64) (all []*registrypb.Release, _ error) {
+	state := s.c.Ledger.State()
+	repositories, err := state.Repositories(s.c.Centre)
 	if err != nil {
-		return err
+		return all, err
 	}
 
 	for _, r := range repositories {
-		orders, err := state.ReleasesAfter(r.GetId(), w.seen[r.GetId()])
+		orders, err := state.ReleasesAfter(r.GetId(), seen[r.GetId()])
 		if err != nil {
-			return err
+			return all, err
 		}
 		for _, order := range orders {
 			if purge := order.GetTerms().GetPurge(); purge != nil {
 				earlier, err := EarlierOrders(state, purge.GetSeq())
 				if err != nil {
-					return err
+					return all, err
 				}
-				w.orders = append(w.orders, earlier...)
+				all = append(all, earlier...)
 			}
 			if storage.IsDestruction(order) {
-				w.orders = append(w.orders, order)
+				all = append(all, order)
 			}
-			w.seen[r.GetId()] = order.GetManifestSequence()
+			seen[r.GetId()] = order.GetManifestSequence()
 		}
 	}
-	return nil
+	return all, nil
 }
 
 // EarlierOrders returns the disposal or expiry that had taken a purged record's content before. Its holders and media count for the purge.

@@ -234,8 +234,11 @@ func (s Server) Print(ctx context.Context, req *nodepb.PrintSetRequest) (*nodepb
 	}
 	var rows []registerRow
 	for _, e := range v.all.Only(func(e *carrier.Entry) bool { return e.Set == req.GetSet() && e.Contents.PartOf == "" }).Entries() {
-		states := []string{"lost", "destroyed", "outdated", "given_up", "damaged", "sound", "imaged", "unread"}
-		is := []bool{e.Destruction != nil && e.Destruction.Lost, e.Destruction != nil, v.outdated[e.Number], e.GivenUp != "", !e.Holds(), e.Sound(), e.ImageRead, true}
+		states := []string{"lost", "destroyed", "uncertain", "outdated", "given_up", "damaged", "sound", "imaged", "unread"}
+		is := []bool{
+			e.Destruction != nil && e.Destruction.Lost, e.Destruction != nil, v.uncertain[e.Number], v.outdated[e.Number],
+			e.GivenUp != "", !e.Holds(), e.Sound(), e.ImageRead, true,
+		}
 		size := cmp.Or(uint64(e.Contents.ImageBytes), offsite.SizeWithParts(v.all, e))
 		if image, err := os.Stat(e.Contents.Image); err == nil { // earlier releases did not register its size
 			size = uint64(image.Size())

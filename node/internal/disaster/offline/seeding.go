@@ -79,8 +79,12 @@ func (s *Service) writeDrive(ctx context.Context, o order, holder string, throug
 		if err != nil {
 			return err
 		}
+		number, err := s.nextNumber(v.all, o)
+		if err != nil {
+			return err
+		}
 		m.there = v.of(o.GetSet(), (*carrier.Entry).Holds)
-		m.about = carrier.Carrier{Centre: s.c.Node.Centre, Medium: o.medium, Set: o.GetSet(), Written: time.Now(), Number: nextNumber(v.all, o)}
+		m.about = carrier.Carrier{Centre: s.c.Node.Centre, Medium: o.medium, Set: o.GetSet(), Written: time.Now(), Number: number}
 		var left uint64
 		for _, repository := range slices.Sorted(maps.Keys(through)) {
 			gaps, size, err := s.c.Offsite.SeedGaps(m.there, holder, repository, through[repository])

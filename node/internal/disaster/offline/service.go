@@ -19,6 +19,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/custody/whereabouts"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -44,6 +45,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
 	Offsite      *offsite.Service
+	Whereabouts  *whereabouts.Service
 	Info         *recordinfo.Reader
 	Retrieval    *retrieval.Service
 	Recovery     *recovery.Service

@@ -19,8 +19,9 @@ import (
 
 // stock is the carriers of the centre at one moment.
 type stock struct {
-	all      *carrier.Inventory
-	outdated map[string]bool
+	all       *carrier.Inventory
+	outdated  map[string]bool
+	uncertain map[string]bool // those of the outdated that only may have destroyed content
 }
 
 func (s *Service) stock(ctx context.Context) (v stock, err error) {
@@ -31,9 +32,11 @@ func (s *Service) stock(ctx context.Context) (v stock, err error) {
 }
 
 func (s *Service) readStock(ctx context.Context) (v stock, err error) {
-	if v.all, err = s.c.Offsite.AllCarriers(); err == nil {
-		v.outdated, err = s.c.Offsite.Outdated(ctx, v.all)
+	if v.all, err = s.c.Offsite.AllCarriers(); err != nil {
+		return v, err
 	}
+	outdated, err := s.c.Whereabouts.Outdated(ctx, v.all)
+	v.outdated, v.uncertain = outdated.All, outdated.Uncertain
 	if errors.Is(err, rpc.ErrRecovering) { // the orders are on the media, which a recovery has to list and read
 		return v, nil
 	}
@@ -49,6 +52,10 @@ func (v stock) of(set string, counts func(*carrier.Entry) bool) *carrier.Invento
 
 func (v stock) outdatedOf(set string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.outdated)), func(number string) bool { return v.all.Find(number).Set != set })
+}
+
+func (v stock) uncertainOf(set string) []string {
+	return slices.DeleteFunc(v.outdatedOf(set), func(number string) bool { return !v.uncertain[number] })
 }
 
 // eachRecord visits the records that this centre keeps or has destroyed, up to the log's size at the call.
@@ -140,7 +147,9 @@ func (s *Service) Status(ctx context.Context) (*nodepb.OfflineSetsReply, error) 
 			read = append(read, holdingsOf(e.Set, v.of(e.Set, (*carrier.Entry).Sound)))
 			imaged = append(imaged, holdingsOf(e.Set, v.of(e.Set, func(e *carrier.Entry) bool { return e.Sound() || e.Holds() && e.ImageRead })))
 			escrowed := imaged[i].system.Escrowed && !beforeSplit[e.Set]
-			reply.Sets = append(reply.Sets, &nodepb.OfflineSet{Name: e.Set, Readable: e.Kind == carrier.Readable, Escrowed: escrowed, Outdated: v.outdatedOf(e.Set)})
+			reply.Sets = append(reply.Sets, &nodepb.OfflineSet{
+				Name: e.Set, Readable: e.Kind == carrier.Readable, Escrowed: escrowed, Outdated: v.outdatedOf(e.Set), Uncertain: v.uncertainOf(e.Set),
+			})
 		}
 		if x := reply.Sets[i]; e.Holds() && !slices.Contains(x.GetMedia(), string(e.Medium)) {
 			x.Media = append(x.Media, string(e.Medium))

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -139,7 +140,11 @@ func (s *Service) beginMedium(ctx context.Context, o order) (_ *medium, err erro
 		return nil, err
 	}
 	m.there = v.of(o.GetSet(), (*carrier.Entry).Holds)
-	m.about = carrier.Carrier{Centre: s.c.Node.Centre, Medium: o.medium, Set: o.GetSet(), Kind: carrier.Encrypted, Written: time.Now(), Number: nextNumber(v.all, o)}
+	number, err := s.nextNumber(v.all, o)
+	if err != nil {
+		return nil, err
+	}
+	m.about = carrier.Carrier{Centre: s.c.Node.Centre, Medium: o.medium, Set: o.GetSet(), Kind: carrier.Encrypted, Written: time.Now(), Number: number}
 	if o.GetReadable() {
 		m.about.Kind = carrier.Readable
 	}
@@ -165,14 +170,29 @@ func (s *Service) beginMedium(ctx context.Context, o order) (_ *medium, err erro
 	return m, err
 }
 
-// nextNumber has the day in it, because a registry that came back from a set does not know that set's last medium.
-func nextNumber(all *carrier.Inventory, o order) string {
+// serialJump is more media than a centre writes to one set in a day.
+const serialJump = 500
+
+// nextNumber has the day in it, because a recovered centre may not know its last media. For those of today, the serial jumps.
+func (s *Service) nextNumber(all *carrier.Inventory, o order) (string, error) {
+	network, errNetwork := s.c.Ledger.State().Network()
+	gaps, err := s.c.Offsite.UnreadReports()
+	if err := errors.Join(errNetwork, err); err != nil {
+		return "", err
+	}
+
+	dayOf := func(t time.Time) string { return t.In(beijing.Zone).Format("20060102") }
+	today := dayOf(time.Now())
 	serial := len(all.Only(func(e *carrier.Entry) bool { return e.Set == o.GetSet() && e.Kind != "" }).Entries())
+	if slices.ContainsFunc(append(gaps, network.GetRecoveredAtMillis()), func(at int64) bool { return dayOf(time.UnixMilli(at)) == today }) {
+		serial += serialJump
+	}
+
 	for {
 		serial++
-		number := fmt.Sprintf("%s-%s-%03d", strings.ToUpper(o.GetSet()), time.Now().In(beijing.Zone).Format("20060102"), serial)
+		number := fmt.Sprintf("%s-%s-%03d", strings.ToUpper(o.GetSet()), today, serial)
 		if taken, _ := fs.Glob(os.DirFS(o.target.GetPath()), number+"*"); len(taken) == 0 && all.Find(number) == nil {
-			return number
+			return number, nil
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/custody/remains"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
@@ -45,6 +46,7 @@ type Config struct {
 	Volumes      *volumes.Service
 	Pipeline     *ingest.Pipeline
 	Ingest       *ingest.Service
+	Remains      *remains.Service
 	Conversion   *conversion.Service
 	Imports      *importer.Service
 	Settings     *settings.Server
@@ -198,5 +200,8 @@ func (s *Service) restore(ctx context.Context, newKeys bool) error {
 			return err
 		}
 	}
-	return s.restoreLogs(ctx, earlier)
+	if err := s.restoreLogs(ctx, earlier); err != nil {
+		return err
+	}
+	return s.c.Remains.EraseRestored()
 }

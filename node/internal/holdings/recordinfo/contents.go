@@ -16,11 +16,11 @@ import (
 )
 
 // Summary describes the items that a record was registered with, without rows; nil if that is not known. Of a blocked record only their
-// number and years are.
+// number, years and terms are.
 func (s *Reader) Summary(ctx context.Context, rec *registrypb.Record) *item.Contents {
 	if registry.Blocked(rec) {
 		if f := s.KeptFigures(rec.GetSeq()); f.Items > 0 {
-			return &item.Contents{Items: f.Items, FirstYear: f.Years[0], LastYear: f.Years[1]}
+			return &item.Contents{Items: f.Items, Retention: f.Retention, FirstYear: f.Years[0], LastYear: f.Years[1]}
 		}
 		return nil
 	}
@@ -59,10 +59,21 @@ func (s *Reader) Contents(ctx context.Context, all ...*registrypb.Record) (sum *
 	if !known {
 		return nil, unlisted
 	}
-	if slices.ContainsFunc(all, registry.Blocked) { // the others' values would pass for those of all
-		sum.Fonds, sum.Retention = nil, nil
-	}
+	s.DropPartial(sum, all)
 	return sum, unlisted
+}
+
+// DropPartial takes out of the sum of some records what is not known of a blocked one. The others' values would pass for those of all.
+func (s *Reader) DropPartial(sum *item.Contents, all []*registrypb.Record) {
+	for _, rec := range all {
+		if !registry.Blocked(rec) {
+			continue
+		}
+		sum.Fonds = nil
+		if s.KeptFigures(rec.GetSeq()).Retention == nil {
+			sum.Retention = nil
+		}
+	}
 }
 
 // rowsOf returns the rows of a record's items as the caller may see them.

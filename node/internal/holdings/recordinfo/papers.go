@@ -40,10 +40,11 @@ type Figures struct {
 	SizeBytes  uint64            `json:"size_bytes"`
 	Items      int               `json:"items,omitempty"`
 	Years      [2]int            `json:"years,omitzero"`
-	Decider    string            `json:"decider,omitempty"` // name of the officer who accepted it
-	Checks     map[string]string `json:"checks"`            // results of its submission's inspection, by item
-	Inspection []byte            `json:"inspection"`        // ID of the event that Transfer is from
-	Brief      bool              `json:"brief,omitempty"`   // see [Reader.Brief]
+	Retention  []string          `json:"retention,omitzero"` // terms of its items; nil if they were not kept, as by release 0.6
+	Decider    string            `json:"decider,omitempty"`  // name of the officer who accepted it
+	Checks     map[string]string `json:"checks"`             // results of its submission's inspection, by item
+	Inspection []byte            `json:"inspection"`         // ID of the event that Transfer is from
+	Brief      bool              `json:"brief,omitempty"`    // see [Reader.Brief]
 	Transfer   struct {
 		Result  fournature.Result            `json:"result"`
 		Opening string                       `json:"opening"`
@@ -61,6 +62,7 @@ func (s *Reader) ReadFigures(ctx context.Context, rec *registrypb.Record) Figure
 	}
 	if c := s.Summary(ctx, rec); c != nil {
 		f.Items, f.Years = c.Items, [2]int{c.FirstYear, c.LastYear}
+		f.Retention = append([]string{}, c.Retention...)
 	}
 	e, _ := s.c.Ledger.State().NewestEvent(rec.GetSeq(), life.TransferInspected)
 	if hidden, err := s.c.Keys.OpenHidden(e.GetSealed()); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedOutcome]), &f.Transfer) == nil {

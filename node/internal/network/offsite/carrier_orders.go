@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
@@ -234,41 +233,10 @@ func (f releasedFile) evidence(x *registrypb.Release, first uint64) Evidence {
 	return Traced
 }
 
-// Outdated returns the numbers of the carriers that some disposal or purge wants destroyed.
-func (s *Service) Outdated(ctx context.Context, all *carrier.Inventory) (map[string]bool, error) {
-	outdated := map[string]bool{}
-	if len(all.Entries()) == 0 {
-		return outdated, nil
-	}
-	purges, err := s.ledger.State().Purges()
-	if err != nil {
-		return nil, err
-	}
-	purged := func(seq uint64) bool {
-		return slices.ContainsFunc(purges, func(p *registrypb.Purge) bool { return p.GetBlock().GetSeq() == seq && p.GetPurgedAtMillis() != 0 })
-	}
-	repositories, err := s.ledger.State().Repositories(s.cfg.Centre)
-	for _, r := range repositories {
-		orders, err := s.ledger.State().Releases(r.GetId())
-		if err != nil {
-			return nil, err
-		}
-		for _, x := range orders {
-			if !storage.IsDestruction(x) && !slices.ContainsFunc(x.GetRecords(), purged) { // a version may be purged after it has expired
-				continue
-			}
-			affected, err := s.AffectedCarriers(ctx, all, x, 0)
-			if err != nil {
-				return nil, err
-			}
-			for _, e := range affected {
-				if !e.Gone {
-					outdated[e.Number] = true
-				}
-			}
-		}
-	}
-	return outdated, err
+// Outdated has the numbers of the carriers that the papers of disposals and purges want destroyed.
+type Outdated struct {
+	All       map[string]bool
+	Uncertain map[string]bool // those of them that no paper knows to have the content
 }
 
 // DestructionOf returns what the witnesses have stated about a carrier, or nil.

@@ -35,14 +35,20 @@ func (s CarriersServer) List(ctx context.Context, _ *nodepb.ListCarriersRequest)
 	if err != nil {
 		return nil, err
 	}
-	outdated, _ := s.Outdated(ctx, all) // before a recovery the orders cannot be read, and this list is needed most
-	reply := &nodepb.ListCarriersReply{}
+	outdated, _ := s.outdated(ctx, all) // before a recovery the orders cannot be read, and this list is needed most
+	unread, err := s.UnreadReports()
+	if err != nil {
+		return nil, err
+	}
+
+	reply := &nodepb.ListCarriersReply{UnknownMedia: Days(unread)}
 	for _, e := range all.Entries() {
 		c, err := carrierOf(e)
 		if err != nil {
 			return nil, err
 		}
-		if c.Outdated, c.SizeBytes = outdated[e.Number], SizeWithParts(all, e); e.Kind != "" {
+		c.Outdated, c.Uncertain = outdated.All[e.Number], outdated.Uncertain[e.Number]
+		if c.SizeBytes = SizeWithParts(all, e); e.Kind != "" {
 			reply.Media = append(reply.Media, c)
 		} else {
 			reply.Carriers = append(reply.Carriers, c)
@@ -216,6 +222,11 @@ func (s *Service) DueCarriers(now, _ time.Time) ([]*nodepb.DueItem, error) {
 	if err != nil {
 		return nil, err
 	}
+	unknown, err := s.dueUnknown(now)
+	if err != nil {
+		return nil, err
+	}
+	items = append(items, unknown...)
 	for _, s := range samplings {
 		of, carriers := fmt.Sprint(s.Of), strings.Join(s.Carriers, ", ")
 		what := message.New("due.carrier_sample", "n", of, "carriers", carriers)

@@ -3,6 +3,7 @@
 package offsite
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
 	"dengbei/replication"
+	"dengbei/replication/carrier"
 )
 
 // Config is what a [Service] works with.
@@ -42,6 +44,8 @@ type Config struct {
 	Storage      *storage.Service
 	Cluster      *cluster.Service
 	PutBack      func(serverID string) bool // a member has another history than this centre
+
+	Outdated func(context.Context, *carrier.Inventory) (Outdated, error)
 }
 
 // Service plans, audits and reports the off-site copies of a centre's repositories. It is safe for concurrent use.
@@ -63,6 +67,7 @@ type Service struct {
 	storage    *storage.Service
 	cluster    *cluster.Service
 	putBack    func(serverID string) bool
+	outdated   func(context.Context, *carrier.Inventory) (Outdated, error)
 
 	audits           *throughput.Meter // in repositories
 	history          history
@@ -84,7 +89,7 @@ func New(c Config) (*Service, error) {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, raft: c.Raft,
 		ledger: c.Ledger, outbox: c.Outbox, repos: c.Repositories, holdings: c.Holdings, replicator: c.Replicator, links: c.Links,
-		catalogue: c.Catalogue, storage: c.Storage, cluster: c.Cluster, putBack: c.PutBack,
+		catalogue: c.Catalogue, storage: c.Storage, cluster: c.Cluster, putBack: c.PutBack, outdated: c.Outdated,
 		audits: throughput.Open(c.Node, c.Log, "audit", c.Node.AuditEvery),
 	}
 	if err := datadir.LoadProgress(c.Node, c.Log, datadir.History, "days", &s.history.days); err != nil {
