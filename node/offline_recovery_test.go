@@ -31,6 +31,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/escrow"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
 )
 
@@ -183,6 +184,8 @@ func TestCentreComesBackFromItsSet(t *testing.T) {
 
 	t.Run("refusals", s.testRefusals)
 
+	t.Run("before any medium is read", s.testLastMediumIsKnown)
+
 	t.Run("disc after disc, with a restart", func(t *testing.T) {
 		i := newInstaller(t)
 		if page := i.recover(s.shares[:2], "", s.drive); !strings.Contains(page, "须勾选确认") {
@@ -221,6 +224,25 @@ func TestCentreComesBackFromItsSet(t *testing.T) {
 		i.supply("go_on", "yes")
 		i.sees(`id="recovered" class="mood bad"`, "no centre has its copy")
 	})
+}
+
+// The registry export is made before its own medium is finished, and a recovery by command reads no medium at the node.
+func (s *lostSet) testLastMediumIsKnown(t *testing.T) {
+	cfg := newLiveCentre(t, "330000").cfg
+	source, err := offline.FindSource([]string{s.drive}, s.shares)
+	fixture.Must(t, err)
+	fixture.Must(t, source.Rebuild(t.Context(), cfg, time.Now(), ""))
+	c := startTestCentre(t, cfg)
+
+	records, err := c.ledger.State().Records(0, 100)
+	fixture.Must(t, err)
+	all, err := c.Offsite.AllCarriers()
+	fixture.Must(t, err)
+	order := &registrypb.Release{Authority: "330000", Repository: "330000-other-1", ManifestSequence: 1, Records: []uint64{records[len(records)-1].GetSeq()}}
+	affected, err := c.Offsite.AffectedCarriers(t.Context(), all, order, 0)
+	if err != nil || len(affected) != 1 || affected[0].Number != filepath.Base(s.media[2]) || affected[0].Sound() {
+		t.Errorf("an order for the last record reaches %v, %v; want the last medium, as unread", affected, err)
+	}
 }
 
 func (s *lostSet) testRefusals(t *testing.T) {

@@ -16,10 +16,11 @@ type Report struct {
 	Faults  []string `json:"faults,omitempty"` // what reading it has shown
 	GivenUp string   `json:"given_up,omitempty"`
 
-	Remains     bool         `json:"remains,omitempty"`     // it is given up but not destroyed. Releases before 0.3 made no difference
-	Destruction *Destruction `json:"destruction,omitempty"` // with GivenUp
-	ImageRead   bool         `json:"image_read,omitempty"`  // its disc image was read back without a fault
-	Contents    *Contents    `json:"contents,omitempty"`    // in the first report on a medium or a part
+	Remains     bool         `json:"remains,omitempty"`      // it is given up but not destroyed. Releases before 0.3 made no difference
+	Destruction *Destruction `json:"destruction,omitempty"`  // with GivenUp
+	ImageRead   bool         `json:"image_read,omitempty"`   // its disc image was read back without a fault
+	Contents    *Contents    `json:"contents,omitempty"`     // in the first report on a medium or a part
+	AnnouncedBy string       `json:"announced_by,omitempty"` // the server that is about to finish the medium; see [MediumWriter.Announcement]
 }
 
 // Entry is a carrier with what is known of it.
@@ -66,6 +67,9 @@ func (v *Inventory) Add(at time.Time, r Report) {
 		e = &Entry{Carrier: r.Carrier}
 		v.entries = append(v.entries, e)
 	}
+	if e.IsAnnounced() {
+		e.Carrier = r.Carrier
+	}
 	if r.Place != "" {
 		e.Place = r.Place
 	}
@@ -99,6 +103,9 @@ func (v *Inventory) Entries() []*Entry { return v.entries }
 func (v *Inventory) Same(c Carrier) error {
 	e := v.Find(c.Number)
 	if e == nil {
+		return nil
+	}
+	if e.IsAnnounced() && e.Written.Equal(c.Written) {
 		return nil
 	}
 	was, err := e.Encode()

@@ -141,6 +141,16 @@ func (m *MediumWriter) Finish(contents Contents, parts []Carrier, x Extras, inst
 	return c, syncTree(m.w.dir)
 }
 
+// Announcement returns the description of the medium as far as it is known before [MediumWriter.Finish].
+func (m *MediumWriter) Announcement() Carrier {
+	c := m.w.c
+	c.List = digest.Of(nil)
+	return c
+}
+
+// IsAnnounced reports a description that is from [MediumWriter.Announcement]. No finished medium has an empty list.
+func (c Carrier) IsAnnounced() bool { return c.Kind != "" && c.List == digest.Of(nil) }
+
 // syncTree syncs all files and names below a directory.
 func syncTree(dir string) error {
 	if err := nodedurable.TrySyncfs(dir); !errors.Is(err, errors.ErrUnsupported) {

@@ -179,7 +179,7 @@ until two officers confirm that later purges, blocks and holds are entered again
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "%s is the only centre of its network now, and goes on with the log %s\n", v.ServerID, v.Origin)
 				fmt.Fprintln(w, "next\tstart this node, run `dengbei recover`, split its keys again, and invite the other centres")
-				fmt.Fprintln(w, "\tbefore you add to an offline set, run `dengbei carrier set check` on its last medium: no purge or disposal lists it until then")
+				fmt.Fprintln(w, "\tbefore you add to an offline set, run `dengbei carrier set check` on its last medium: it does not count until then")
 				fmt.Fprintln(w, "\tnothing is given out or destroyed until later purges, blocks and holds are entered again: `dengbei node later-decisions`")
 			})
 		},

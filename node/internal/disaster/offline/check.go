@@ -56,7 +56,7 @@ func (s *Service) loadedAt(folder string) []carrier.Loaded {
 
 // checkMedium reads a carrier back. known is nil if it is not registered.
 func (s *Service) checkMedium(ctx context.Context, l carrier.Loaded, known *carrier.Entry, dropImage bool) error {
-	if known == nil && l.Kind != "" {
+	if isUnreported(known) && l.Kind != "" {
 		if err := s.adopt(ctx, l); err != nil {
 			return err
 		}
@@ -83,7 +83,9 @@ func (s *Service) readBack(ctx context.Context, dir string) error {
 	return err
 }
 
-// adopt registers a medium by what it says of itself. A registry that came from a set knows nothing of the medium that it was on.
+func isUnreported(e *carrier.Entry) bool { return e == nil || e.IsAnnounced() }
+
+// adopt registers a medium by what it says of itself. A registry that came from a set has at most the announcement of the medium that it was on.
 func (s *Service) adopt(ctx context.Context, l carrier.Loaded) error {
 	o, err := carrier.Open(l.Dir())
 	if err != nil {

@@ -103,7 +103,7 @@ func (s *Service) registerReading(ctx context.Context, l carrier.Loaded, reading
 	if err != nil {
 		return err
 	}
-	if all.Find(offsite.ListedNumber(all, l.Carrier)) == nil {
+	if isUnreported(all.Find(offsite.ListedNumber(all, l.Carrier))) {
 		if l.Kind == "" {
 			return nil
 		}

@@ -43,10 +43,16 @@ func (s *Service) readStock(ctx context.Context) (v stock, err error) {
 	return v, err
 }
 
-// of returns the carriers of a set that count, without those that wait for their destruction.
+// of returns the carriers of a set that count, without those that wait for their destruction, or of which only the announcement is known.
 func (v stock) of(set string, counts func(*carrier.Entry) bool) *carrier.Inventory {
+	announced := map[string]bool{}
+	for _, e := range v.all.Entries() {
+		announced[e.Number] = e.IsAnnounced()
+	}
+
 	return v.all.Only(func(e *carrier.Entry) bool {
-		return e.Set == set && counts(e) && !v.outdated[cmp.Or(e.Contents.PartOf, e.Number)]
+		number := cmp.Or(e.Contents.PartOf, e.Number)
+		return e.Set == set && counts(e) && !v.outdated[number] && !announced[number]
 	})
 }
 

@@ -63,6 +63,10 @@ func (m *medium) addSystem(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := m.announce(ctx); err != nil {
+		return err
+	}
+
 	staged := m.scratch("system.age")
 	var logSize uint64
 	err := durable.Stream(staged, 0o600, true, func(w io.Writer) (err error) {
@@ -88,6 +92,18 @@ func (m *medium) addSystem(ctx context.Context) error {
 		return err
 	}
 	return m.copy(systemFile, staged)
+}
+
+// announce lets the registry export know the medium that it is on. No centre comes back from a readable one.
+func (m *medium) announce(ctx context.Context) error {
+	if m.GetReadable() {
+		return nil
+	}
+	contents := m.contents
+	contents.System = m.c.Ledger.State().Size()
+
+	m.announced = true
+	return m.c.Offsite.Announce(ctx, m.parts, carrier.Report{Carrier: m.w.Announcement(), Contents: &contents, Place: m.GetPlace()})
 }
 
 // exportSystem writes the configuration file and a registry snapshot as an encrypted archive.

@@ -85,6 +85,7 @@ type medium struct {
 	index       index
 	used, files int64
 	emptyRoom   int64 // before the first record
+	announced   bool  // and so its parts are registered
 }
 
 // writeMedium writes, registers and reads back the next medium, and reports whether the set lacks nothing more.
@@ -309,7 +310,11 @@ func (m *medium) publish(ctx context.Context, source, target string, report carr
 	}
 	patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // a stop must not come between these two steps
 	defer cancel()
-	if err := m.c.Offsite.Register(patient, append(m.parts, report)...); err != nil {
+	reports := []carrier.Report{report}
+	if !m.announced {
+		reports = append(m.parts, report)
+	}
+	if err := m.c.Offsite.Register(patient, reports...); err != nil {
 		return err
 	}
 	if err := moveMedium(source, target); err != nil {

@@ -35,6 +35,7 @@ type openedReports struct {
 type reportKeys struct {
 	sealing int    // how many sealing keys this centre has; they are only ever added to
 	signers string // verifier keys of the authorities whose records the reporting centre has
+	server  string // ID of its present one, since the announcements of lost ones count
 }
 
 // eventDigest covers all that is read of a report's event.
@@ -95,7 +96,11 @@ func (s *Service) reportsOf(code string) (openedReports, error) {
 		if known.texts, err = s.openReports(state, code, events, known.texts); err != nil {
 			return openedReports{}, err
 		}
-		known.inventory = inventoryOf(decodeReports(events, known.texts), code)
+		reports, err := withoutSettled(state, decodeReports(events, known.texts))
+		if err != nil {
+			return openedReports{}, err
+		}
+		known.inventory = inventoryOf(reports, code)
 		known.unread = unreadTimes(events, known.texts)
 
 		if s.carriers.byCentre == nil {
@@ -126,7 +131,8 @@ func carrierEvents(state *registry.State, code string) (events []carrierEvent, _
 
 func (s *Service) reportKeys(state *registry.State, code string) (reportKeys, error) {
 	policy, err := state.Authorities()
-	keys := reportKeys{sealing: len(s.keys.SealingSecrets())}
+	present, _ := state.Member(code) // a lost centre has none
+	keys := reportKeys{sealing: len(s.keys.SealingSecrets()), server: registry.MemberID(present)}
 	for _, a := range policy.Authorities {
 		if state.CentreOf(a.Code) == code {
 			keys.signers += a.VKey + "\n"
@@ -147,7 +153,7 @@ func (s *Service) openReports(state *registry.State, code string, events []carri
 		text, opened := known[e.digest]
 		if !opened {
 			hidden, _ := s.keys.OpenHidden(e.GetSealed())
-			text = cmp.Or(hidden.Fields[ledger.EventCarrier], hidden.Fields[eventMedium])
+			text = cmp.Or(hidden.Fields[ledger.EventCarrier], hidden.Fields[eventMedium], hidden.Fields[eventAnnounced])
 			if text != "" && !signed(carrierStatement(s.network.GetOrigin(), e.Event, text), hidden.Fields[ledger.EventSignature]) {
 				text = ""
 			}

@@ -138,6 +138,9 @@ func (s *Service) register(ctx context.Context, all *carrier.Inventory, r carrie
 	if r.Carrier.Kind == "" && r.Contents == nil {
 		field, e.ManifestSequence = ledger.EventCarrier, max(covered, all.Covered(repository, r.Carrier.Set).Manifest)-1
 	}
+	if r.AnnouncedBy != "" {
+		field = eventAnnounced
+	}
 	text, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("carrier %s: %w", r.Carrier.Number, err)
@@ -176,6 +179,8 @@ func fewFaults(faults []string) []string {
 func noteOf(r carrier.Report) string {
 	what := "written, not read back yet"
 	switch {
+	case r.AnnouncedBy != "":
+		what = "is being written"
 	case r.GivenUp != "":
 		what = "given up: " + r.GivenUp
 	case len(r.Faults) > 0:
