@@ -32,7 +32,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"opening_warning": "early controlled no_opinion restricted personal_catalogue personal_text text_unread not_digitised corrected closed_before pages_unchecked scan_ended",
 		"offline_run":     "writing reading done full damaged stopped failed", "omission": "blocked withheld trade_secret not_ready lost too_large destroyed",
 		"scans": "off paused outside_hours idle yielding reading", "mark_answer": "cleared confirmed", "scan_mode": "replace add replace_page insert_page remove_page",
-		"other_copy": "former_holder given_up_carrier given_out conversion version untraced returned unlisted_packs volume unknown_media submission store",
+		"other_copy": "former_holder given_up_carrier given_out conversion version untraced returned unlisted_packs volume unknown_media missing_key submission store",
 		"set_kind":   "encrypted readable trade_secrets", "verifier": "dengbei-verify dengbei-verify.exe",
 		"change":      "entered corrected renamed ended applied approved refused proposed agreed withdrawn",
 		"conversion":  "counting running stopping stopped done",

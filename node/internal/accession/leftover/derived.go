@@ -17,18 +17,19 @@ func isDerived(sub *intake.Summary) bool {
 
 // isMadeOf reports new scans or a conversion of an item that goes.
 func (s *Service) isMadeOf(c *content, summary *intake.Summary) (bool, error) {
-	if id, ok := recordinfo.ConvertedItem(summary.Batch); ok {
-		return c.loses(id.Record, id.Ordinal), nil
+	state := s.c.Ledger.State()
+	source, err := recordinfo.SourceOf(state, summary.Batch)
+	if source != nil {
+		return c.loses(source.Item.Record, source.Item.Ordinal), nil
 	}
-	if !recordinfo.IsScan(summary.Batch) {
-		return false, nil
+	if err != nil || !recordinfo.IsScan(summary.Batch) {
+		return false, err
 	}
 
 	sub, _, err := s.c.Quarantine.Submission(summary.ID)
 	if err != nil {
 		return false, err
 	}
-	state := s.c.Ledger.State()
 	of, err := recordinfo.ScanOf(state, sub)
 	if of == nil {
 		return false, err
