@@ -1,20 +1,24 @@
 package node
 
 import (
+	"crypto/ed25519"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/client/handover"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/offsite"
+	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/account"
 	"dengbei/registry/intake"
@@ -43,6 +47,8 @@ func TestDeletionPapersOnlyGainLines(t *testing.T) {
 	expired := func(r *intake.Record) {
 		r.Metadata = []intake.Element{{Name: "年度", Value: "2001"}, {Name: "保管期限", Value: "10年"}}
 	}
+	erased, unrelated := []digest.Digest{county.returned("classified"), county.returned("old")}, county.returned("unrelated")
+	county.node().voucher.Soon() // a recovery finds them in the copies of the audit log
 	classified, old, stays := submit("classified"), submit("old", expired), submit("stays")
 	county.awaitCopy(stays)
 	successor.awaitCopy(successor.newUnit()("its own"))
@@ -85,6 +91,10 @@ func TestDeletionPapersOnlyGainLines(t *testing.T) {
 	partner = partner.recoverThrough(province, successor, county)
 	settle(t, province, successor, county, partner)
 	wantUnchanged("the recovery of the owner", county)
+	isBack := county.node().services.Pipeline.Has
+	if !isBack(unrelated) || slices.ContainsFunc(erased, isBack) {
+		t.Errorf("after the recovery, the unrelated submission is back: %t; want it, and none that was erased", isBack(unrelated))
+	}
 
 	county.mergeInto(successor, province, county.escrow())
 	county.stop()
@@ -140,6 +150,29 @@ func (c *liveCentre) recoverThrough(others ...*liveCentre) *liveCentre {
 	fixture.Must(t, err)
 	fixture.Must(t, machine.node().ledger.Gaps().Confirm())
 	return machine
+}
+
+// returned has the unit of [liveCentre.newUnit] submit a text, and a registrar return it.
+func (c *liveCentre) returned(text string) digest.Digest {
+	t, code := c.t, c.cfg.Centre
+	desk := &testCentre{c.node(), servicetest.Bare(c.cfg)}
+	desk.share()
+	desk.Unit = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+
+	sub := fixture.Submission(text)
+	sub.Registrant, sub.Authority, sub.Records[0].Title = code+"/unit", code, "草稿"
+	id := desk.Receive(t, sub, text)
+	desk.Pipeline.Poke()
+	await(t, "the inspection", func() bool { return desk.State(t, id).Phase == intake.Inspected })
+
+	// The desk has bypassed the API, which gives the receipt.
+	fixture.Must(t, desk.Pipeline.SetState(id, func(s *intake.State) error { s.Receipt = []byte("receipt"); return nil }))
+	fixture.Must(t, desk.Pipeline.Audit(logbook.Entry{Action: rollback.ActionReceipt, Outcome: logbook.Done, Actor: sub.Registrant, Object: id.Hex()}))
+
+	officer := desk.Officer("registrar")
+	officer.Code = code
+	fixture.Must(t, desk.Pipeline.Decide(id, "return", officer, []string{"题名有误"}))
+	return id
 }
 
 func (c *liveCentre) writeCarrier(number string) carrier.Carrier {
