@@ -1642,7 +1642,7 @@ func (x *DisposalCopy) GetIncomplete() bool {
 // OtherCopy may have destroyed content, and is beyond the reach of the order.
 type OtherCopy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                        // given_up_carrier, given_out, conversion, untraced, unlisted_packs, volume, unknown_media, missing_key, submission or store; once also former_holder
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                        // given_up_carrier, given_out, conversion, untraced, returned, unlisted_packs, volume, unknown_media, missing_key, submission or store; once also former_holder
 	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                                  // the number of a carrier, record or receipt, a store, a repository, or a server ID with a repository or volume
 	Times         uint32                 `protobuf:"varint,3,opt,name=times,proto3" json:"times,omitempty"`                                     // given_out: by restores and exports
 	LastAtMillis  int64                  `protobuf:"varint,4,opt,name=last_at_millis,json=lastAtMillis,proto3" json:"last_at_millis,omitempty"` // given_out
