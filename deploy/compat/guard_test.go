@@ -36,7 +36,7 @@ func (c *storedNetwork) deletionGuard() func() {
 
 		c.run(c.city, nil, "disposal", "guard", "resume", c.home.Code)
 		c.run(c.city, nil, "disposal", "guard", "agree", asked.Requests[0].ID)
-		c.await(`{"state": "done"}`, "record", "purge-report", number)
+		c.agreeToPurge(number) // a backup that the upgrade has held up can leave a pack, and the new plan is a new request
 	}
 }
 
