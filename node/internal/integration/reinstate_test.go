@@ -67,7 +67,7 @@ func enrolCity(t *testing.T, c *servicetest.Centre, replaces, lines string) *cit
 		Node: cfg, ServerID: n.id, Log: c.Log, Keys: n.keys, Accounts: n.accounts, Ledger: c.Ledger, Repositories: c.Repos,
 		Volumes: c.Volumes, Pipeline: c.Pipeline, Ingest: c.Ingest, Conversion: c.Conversion, Imports: c.Imports, Settings: n.settings,
 		Restricted: c.Rollback.Restricted, Audit: c.Oversight.Note, Incidents: c.Incidents, Decisions: c.CarriedDecisions(),
-		SignPolicy: func(a approval.Policy) error { return approval.Put(cfg, signing, a) },
+		Remains: c.Remains, SignPolicy: func(a approval.Policy) error { return approval.Put(cfg, signing, a) },
 	}
 	n.Service, err = reinstate.Open(n.config)
 	must(t, err)

@@ -106,7 +106,9 @@ type OtherCopy struct {
 	LastAt        time.Time
 }
 
-func openKinds() []string { return []string{"returned", "unknown_media", "missing_key", "submission", "store"} }
+func openKinds() []string {
+	return []string{"returned", "unknown_media", "missing_key", "submission", "store"}
+}
 
 // Copy is a copy at a centre.
 type Copy struct {
