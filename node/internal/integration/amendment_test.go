@@ -116,6 +116,7 @@ func TestAmendmentIsComparedItemByItem(t *testing.T) {
 			"left_out 乙 left_out:b.txt", []int{2}},
 	} {
 		old := c.Delivered(t, intake.Record{Title: tt.name, Form: tt.form}, tt.before)
+		c.ListItems(t)
 		rec := c.Delivered(t, intake.Record{Title: tt.name, Form: tt.form, Amends: old.GetNumber()}, tt.after)
 
 		var lines []string

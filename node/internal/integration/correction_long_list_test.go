@@ -21,12 +21,13 @@ func TestCorrectionsInALongRecord(t *testing.T) {
 		f.rows = append(f.rows, folderRow{code, "通知" + code, "10年", "", code})
 	}
 	rec := f.amend()
+	f.Transferred(t, rec.GetNumber())
 
 	urgent := &f.Services.Base.Repos.Urgent
 	*urgent = job.Precedence{} // the registration has just ended
-	f.correct("J1099", "题名=最后一件")
+	f.Corrected(t, servicetest.ItemID(rec, 1100), "题名=最后一件")
 	wantEqual(t, "background work waits for corrections", urgent.Busy(), true)
-	f.correct("J0000", "题名=第一件")
+	f.Corrected(t, servicetest.ItemID(rec, 1), "题名=第一件")
 	found, err := f.Lists.FindCurrent(t.Context(), f.record(rec), 1, 2, 1100)
 	must(t, err)
 	wantEqual(t, "the titles", found[0].Item.Title+" "+found[1].Item.Title+" "+found[2].Item.Title, "第一件 通知J0001 最后一件")
