@@ -158,7 +158,7 @@ func recordStores() []Declaration {
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
 		Store: AuditLogs, Name: "audit logs", Kind: Records,
-		Files:    []string{"logbooks/*/*.jsonl*"},
+		Files:    []string{"logbooks/*/*.jsonl*", "logbooks/*/cut-*"}, // a cut is the torn end that a crash has left
 		Damage:   Damage{Effect: "the scrub follows each hash chain, and the head is compared with the registry", InPlace: true},
 		Recovery: FromNetwork, Merger: Ends, Purge: Stays,
 		Holds: Remarks, Disposal: Stays,

@@ -4,12 +4,15 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"dengbei/node/logbook"
 	"dengbei/node/status/message"
 )
 
@@ -75,6 +78,33 @@ func TestWhatIsGoneHasALabel(t *testing.T) {
 	for _, gone := range GoneAfterRecovery() {
 		if code := message.Code("gone." + gone); code.Label("en") == gone || code.Label("zh-CN") == gone {
 			t.Errorf("the message catalogue lacks %s", code)
+		}
+	}
+}
+
+func TestTornEndOfAnAuditLogHasAStore(t *testing.T) {
+	root := t.TempDir()
+	dir := filepath.Join(root, string(AuditLogs), "330000-1")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "0000000000000001.jsonl"), []byte(`{"n":1,`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	book, err := logbook.Open(dir, "330000-1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer book.Close()
+	files, err := fs.Glob(os.DirFS(root), "*/*/*")
+	if err != nil || book.Cut() == 0 {
+		t.Fatalf("%d bytes are put aside, %v; want the torn entry", book.Cut(), err)
+	}
+
+	for _, file := range files {
+		if _, ok := DeclarationOf(file); !ok {
+			t.Errorf("%s belongs to no store", file)
 		}
 	}
 }
