@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
@@ -47,6 +49,31 @@ func TestOnlyAnApprovedAppraisalOrALongerTermEndsABacklog(t *testing.T) {
 	c.Catalogued(t)
 	must(t, errorOf(c.Preservation.ReadTerms(t.Context(), time.Now())))
 	wantUnappraised(t, c, "after the purge of one of two more", 1)
+}
+
+func TestALongerTermReachesAConversionWhoseListIsArriving(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
+	original := item.ID{Record: c.Listed("table", amendedTable("J-1,招工,a.txt")).GetNumber(), Ordinal: 1}
+	c.Transferred(t, original.Record)
+
+	sub := fixture.Submission("converted")
+	sub.Batch = recordinfo.ConversionBatch(original)
+	r := &sub.Records[0]
+	r.Converts, r.Metadata = original.Record, []intake.Element{{Name: "年度", Value: "1990"}, {Name: "保管期限", Value: "10年"}}
+	open := func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("converted")), nil }
+	id, err := c.Ingest.SubmitDerived(t.Context(), sub, open)
+	must(t, err)
+	c.Accept(t, id)
+	c.Register(t)
+	c.Catalogued(t)
+	wantUnappraised(t, c, "before the correction", 2)
+
+	listed := make(chan error, 1)
+	time.AfterFunc(500*time.Millisecond, func() { listed <- errorOf(c.Lister.RegisterSome(t.Context())) })
+	c.Corrected(t, original.String(), "保管期限=永久")
+	must(t, <-listed)
+	wantUnappraised(t, c, "after it", 0)
 }
 
 func TestDossierDoesNotTakeUnreadTermsForMet(t *testing.T) {

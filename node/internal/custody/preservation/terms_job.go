@@ -171,6 +171,7 @@ func (s *Service) NoteEnds(ctx context.Context, seqs ...uint64) {
 	if len(seqs) == 0 || s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) != nil {
 		return
 	}
+	s.lists.Await(ctx) // a conversion that has just been registered follows these terms too
 
 	for i := 0; i < len(seqs) && ctx.Err() == nil; i++ {
 		if rec, err := s.ledger.State().RecordBySeq(seqs[i]); err == nil {
