@@ -457,6 +457,15 @@ func isNoAmendment(err error) bool {
 
 func (d *Pipeline) settle(id digest.Digest, sub *intake.Submission, c *registrypb.Command, o *nodepb.Outcome) error {
 	refusal := ledger.OutcomeError(o)
+	if errors.Is(refusal, registry.ErrCancelled) {
+		switch blocked, err := d.hasBlockedOriginal(id); {
+		case err != nil:
+			return err
+		case blocked: // a block deletes nothing: the next batch takes its acceptance back
+			return d.takeAgain(id)
+		}
+	}
+
 	switch {
 	case refusal == nil:
 		return d.registered(id, sub, c.GetRelocateSubmission() != nil, o)

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"errors"
 	"slices"
 
 	"dengbei/chunkstore/digest"
@@ -9,6 +10,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 )
 
@@ -27,12 +29,8 @@ func (d *Pipeline) notWithheld(id digest.Digest, kind error) error {
 // withoutWithheld takes back the acceptance of the submissions that are withheld, and returns the others.
 func (d *Pipeline) withoutWithheld(due []intake.Summary) []intake.Summary {
 	return slices.DeleteFunc(due, func(sub intake.Summary) bool {
-		if recordinfo.IsScan(sub.Batch) || recordinfo.IsConversion(sub.Batch) { // they follow the blocks of their originals
-			return false
-		}
-
-		hold, err := d.leftovers.HoldOn(sub.ID)
-		if hold != nil {
+		withheld, err := d.awaitsBlock(&sub)
+		if withheld {
 			err = d.SetState(sub.ID, func(s *intake.State) error {
 				if s.Phase == intake.Accepted {
 					s.Phase, s.Report, s.Inspection, s.DecidedBy, s.OfficerOnly = intake.Received, digest.Digest{}, "", "", true
@@ -43,8 +41,37 @@ func (d *Pipeline) withoutWithheld(due []intake.Summary) []intake.Summary {
 		if err != nil {
 			d.setBack(sub.ID, err)
 		}
-		return hold != nil || err != nil
+		return withheld || err != nil
 	})
+}
+
+// awaitsBlock reports whether a block keeps an accepted submission from being registered.
+func (d *Pipeline) awaitsBlock(sub *intake.Summary) (bool, error) {
+	if recordinfo.IsScan(sub.Batch) || recordinfo.IsConversion(sub.Batch) {
+		return d.hasBlockedOriginal(sub.ID)
+	}
+
+	hold, err := d.leftovers.HoldOn(sub.ID)
+	return hold != nil, err
+}
+
+// hasBlockedOriginal reports new scans or a conversion that the registry would refuse only until a block ends.
+func (d *Pipeline) hasBlockedOriginal(id digest.Digest) (bool, error) {
+	state := d.ledger.State()
+	if _, err := recordinfo.RecordsOf(state, d.cfg.Centre, id); err == nil { // it brings back a lost record, which has its own blocks
+		return false, nil
+	}
+
+	sub, _ := d.quarantine.Summary(id)
+	if source, err := recordinfo.SourceOf(state, sub.Batch); source != nil || err != nil {
+		return err == nil && registry.Blocked(source.Record), err
+	}
+
+	err := d.notScanOfBlocked(id)
+	if errors.Is(err, registry.ErrBlocked) {
+		return true, nil
+	}
+	return false, err
 }
 
 // blankWithheld takes out of a view what may name the item, and says why. Reasons that were given during the block are meant for the unit.
