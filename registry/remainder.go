@@ -120,22 +120,34 @@ func (r *Reader) Spared(v Version) (_ Version, spared bool, _ error) {
 type purgeFinder func(seq uint64) (*registrypb.Purge, error)
 
 func (l *Lineage) spared(v Version, purgeOf purgeFinder) (_ Version, spared bool, _ error) {
+	x, err := l.moved(v, purgeOf)
+	if err != nil || !Blocked(v.Record) || Blocked(x.Record) {
+		return v, false, err
+	}
+	return x, true, nil
+}
+
+// Moved is [Reader.Spared] for an item that may be blocked again where it has moved to. One that has not moved is returned itself.
+func (r *Reader) Moved(v Version) (Version, error) { return r.Lineage().moved(v, r.Purge) }
+
+func (l *Lineage) moved(v Version, purgeOf purgeFinder) (Version, error) {
 	if !Blocked(v.Record) || v.Ordinal == 0 || len(v.Record.GetContinuedBy()) == 0 {
-		return v, false, nil
+		return v, nil
 	}
 
+	reached := v
 	for _, x := range append([]Version{v}, l.Later(v)...) {
 		if x.Guessed || l.Err() != nil {
 			break
 		}
-		if !Blocked(x.Record) {
-			return Version{Record: x.Record, Ordinal: x.Ordinal, Changed: x.Changed}, true, nil
+		if reached = (Version{Record: x.Record, Ordinal: x.Ordinal, Changed: x.Changed}); !Blocked(x.Record) {
+			return reached, nil
 		}
 		if p, err := purgeOf(x.Record.GetSeq()); err != nil || classifiedIn(p)(uint32(x.Ordinal)) {
-			return v, false, err
+			return reached, err
 		}
 	}
-	return v, false, l.Err()
+	return reached, l.Err()
 }
 
 // PurgeHeld reports whether a hold stops the purge of the blocked record at a position, or might. The hold of an item that is

@@ -128,16 +128,16 @@ func ScanOf(state *registry.State, sub *intake.Submission) (*registrypb.ScanOf, 
 	return sparedScans(state, original, x)
 }
 
-// sparedScans returns where a block has left the items of some scans. The scans stay with the blocked record unless all these items are
-// in one other record, in the same order.
+// sparedScans returns where a block has left the items of some scans, even if they are blocked there. The scans stay with the
+// first record unless all these items are in one other record, in the same order.
 func sparedScans(state *registry.State, original *registrypb.Record, x *registrypb.ScanOf) (*registrypb.ScanOf, error) {
 	moved := &registrypb.ScanOf{}
 	for i, ordinal := range x.GetOrdinals() {
-		v, spared, err := state.Spared(registry.Version{Record: original, Ordinal: int(ordinal)})
+		v, err := state.Moved(registry.Version{Record: original, Ordinal: int(ordinal)})
 		if err != nil {
 			return nil, err
 		}
-		if !spared || i > 0 && v.Record.GetSeq() != moved.GetSeq() {
+		if v.Record.GetSeq() == original.GetSeq() || i > 0 && v.Record.GetSeq() != moved.GetSeq() {
 			return x, nil
 		}
 		moved.Seq, moved.Ordinals = v.Record.GetSeq(), append(moved.Ordinals, uint32(v.Ordinal))
