@@ -195,7 +195,11 @@ func TestAReturnedBatchWhoseFilesWereAllMadeAnewIsNamed(t *testing.T) {
 	blurred := map[string]string{"A.txt": "三号高地，模糊", "B.txt": "周一开会，模糊", "C.txt": "当夜无事，模糊"}
 	remade, other := c.returned(withChanges(blurred)), c.returned(map[string]string{"A.txt": "另一份文件"})
 
+	renamed := c.returned(map[string]string{"目录.csv": "档号,题名,文件名\nA,布防方案,甲.txt\nZ,别的,乙.txt\n", "甲.txt": "三号高地，草稿", "乙.txt": "不属于本批"})
+
 	c.purgeFirstItem()
+	c.wantLine(c.report(), "found", receiptOf(renamed))
+	must(t, c.decide(renamed, "refuse"))
 	if title, report := c.shows(remade); title || report {
 		t.Errorf("after the purge, its title is shown: %t, and its report: %t", title, report)
 	}

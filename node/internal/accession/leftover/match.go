@@ -28,7 +28,7 @@ type likeness struct {
 // mayBeRemade reports whether a submission of the item's unit may have it in files that were all made anew since.
 func (like likeness) mayBeRemade(sub *intake.Summary) bool {
 	if like.hasCode {
-		return like.hasPath || !like.hasOtherCode
+		return like.hasPath || !like.hasOtherCode || isTurnedDown(sub)
 	}
 	return like.hasPath && like.hasTitle && !like.hasOtherCode && isTurnedDown(sub) // each export of a series has the same path
 }
