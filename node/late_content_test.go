@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dengbei/chunkstore/check"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/alarm"
@@ -272,6 +274,33 @@ func TestLostDisposalOfItemsIsRepeated(t *testing.T) {
 }
 
 // The record was lost and submitted again, so the order about its first repository does not name it.
+func TestLostOrderDoesNotWaitForTheHourlyRound(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	w := newOrderNetwork(t)
+	items, rec := w.scannedItems(t)
+	putBack := w.putBackAll(t)
+	items.Destroy(servicetest.ItemID(rec, 2))
+	putBack()
+	w.wantStored(t, "当夜无事", true)
+	w.ListItems(t)
+
+	isFrequent := func(j job.Job) bool { return j.Delay <= time.Minute && j.Every <= 2*time.Minute }
+	for range 4 {
+		fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+		w.settle(t)
+		for _, j := range w.services.Preservation.Jobs() {
+			if isFrequent(j) {
+				_, err := j.Run(t.Context())
+				fixture.Must(t, err)
+			}
+		}
+	}
+	w.settle(t)
+	w.wantOrderedAgain(t, 1)
+	w.wantNowhere(t, "当夜无事")
+}
+
 func TestLostOrderIsRepeatedInAnEarlierRepository(t *testing.T) {
 	fixture.Slow(t)
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {

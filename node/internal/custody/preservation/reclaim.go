@@ -44,6 +44,11 @@ func (s *Service) reclaimJob() job.Job {
 
 // Reclaim issues the deletion orders that need no officer. waits says that one of them waits for holders or for a registration.
 func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
+	return s.issueOrders(ctx, s.orderAgain, s.afterGuarded(s.expire), s.afterGuarded(s.releaseUnused), s.storage.ReleaseSurplusCopies)
+}
+
+// issueOrders takes some steps in each repository, unless this centre may not delete now. Only the first needs no trusted clock.
+func (s *Service) issueOrders(ctx context.Context, steps ...func(context.Context, *registrypb.Repository) error) (waits bool, err error) {
 	if recovering, err := s.repos.Recovering(); err != nil || recovering {
 		return false, err
 	}
@@ -58,9 +63,6 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 	all, err := s.ledger.State().Repositories(s.cfg.Centre)
 	if err != nil {
 		return false, err
-	}
-	steps := []func(context.Context, *registrypb.Repository) error{
-		s.orderAgain, s.afterGuarded(s.expire), s.afterGuarded(s.releaseUnused), s.storage.ReleaseSurplusCopies,
 	}
 	if s.ledger.RegistryAhead() || s.ledger.DateInDoubt() { // versions would expire early, and holders could not count their wait
 		steps = steps[:1]

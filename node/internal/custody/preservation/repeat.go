@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
@@ -30,6 +32,24 @@ type orderKey struct {
 func (s *Service) isUntraceable(key orderKey) bool {
 	_, is := s.untraceable.Load(key)
 	return is
+}
+
+// repeatJob orders again what is known to be back, so that it does not wait for the hourly search.
+func (s *Service) repeatJob() job.Job {
+	return job.Job{
+		Name: "repeat-orders", Delay: time.Minute, Every: reclaimAgain, Failure: job.Warn("destroyed content that is back stays for now"),
+		Run: job.Plain(func(ctx context.Context) error {
+			_, err := s.issueOrders(ctx, s.orderAgainIfBack)
+			return err
+		}),
+	}
+}
+
+func (s *Service) orderAgainIfBack(ctx context.Context, r *registrypb.Repository) error {
+	if waiting, err := s.ordersToRepeat(r.GetId()); err != nil || len(waiting) == 0 {
+		return err
+	}
+	return s.orderAgain(ctx, r)
 }
 
 // orderAgain takes destroyed content out of a repository once more.

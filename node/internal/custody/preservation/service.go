@@ -102,7 +102,7 @@ func New(c Config) *Service {
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.reinspectJob(), s.termsJob(), s.reclaimJob(), s.returnsJob()}
+	return []job.Job{s.reinspectJob(), s.termsJob(), s.reclaimJob(), s.returnsJob(), s.repeatJob()}
 }
 
 // InspectionServer answers the call of the Records service that inspects a stored record.
