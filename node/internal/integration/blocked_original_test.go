@@ -9,7 +9,9 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -29,12 +31,14 @@ func (c leftovers) submitConversion() (digest.Digest, error) {
 	return c.Ingest.SubmitDerived(c.t.Context(), sub, openDerived)
 }
 
-func (c leftovers) submitScan() (digest.Digest, error) {
+func (c leftovers) submitScan() (digest.Digest, error) { return c.submitScanOf(1) }
+
+func (c leftovers) submitScanOf(ordinal int) (digest.Digest, error) {
 	content := []byte(derivedText)
 	page := intake.File{Path: "page.txt", SizeBytes: int64(len(content)), SHA256: digest.Of(content), SM3: digest.OfSM3(content)}
 	return c.Rescan.Submit(c.Caller(c.t, "registrar", identity.Registrar), rescan.Batch{
 		Record: c.rec.GetNumber(), Reason: "模糊", By: c.Officer("registrar"), Open: openDerived,
-		Scans: []rescan.Scan{{Ordinal: 1, Replaces: true, Files: []intake.File{page}}},
+		Scans: []rescan.Scan{{Ordinal: ordinal, Replaces: true, Files: []intake.File{page}}},
 	})
 }
 
@@ -82,4 +86,41 @@ func TestWhatIsAcceptedOutlastsABlockOfItsOriginal(t *testing.T) {
 			c.Phase(t, id, intake.Registered)
 		})
 	}
+}
+
+func TestAWaitingScanOutlastsABlockOfTheRemainder(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newLeftovers(t, threeItems())
+	id, err := c.submitScanOf(2)
+	must(t, err)
+	must(t, c.Pipeline.Inspect(t.Context(), id))
+	c.purgeFirstItem()
+
+	rest := c.remainder()
+	must(t, rest.block(), c.Rescan.EraseUnwanted(t.Context()))
+	c.searchAgain()
+	wantErrors(t, []refusal{{"a look at it", c.Ingest.NotBlocked(id), registry.ErrBlocked}})
+
+	must(t, rest.unblock(), c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil))
+	c.Register(t)
+	wantEqual(t, "the scanned record", c.RecordsOf(t, id)[0].GetScanOf().GetSeq(), rest.rec.GetSeq())
+}
+
+func TestAnApprovedPurgeTakesNoItemThatHasMoved(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newLeftovers(t, threeItems())
+	c.purgeFirstItem()
+	rest := c.remainder()
+
+	must(t, c.block(2))
+	wantErrors(t, []refusal{
+		{"its old ID", c.approve(false, 2), rpc.ErrState},
+		{"the whole record", c.approve(true), rpc.ErrState},
+	})
+	if err := c.approve(false, 2); err == nil || !strings.Contains(err.Error(), servicetest.ItemID(rest.rec, 1)) {
+		t.Errorf("the refusal is %v; want the item's new ID", err)
+	}
+	wantEqual(t, "the classified items", strings.Join(c.show().GetClassifiedItems(), " "), servicetest.ItemID(c.purging.rec, 1))
 }

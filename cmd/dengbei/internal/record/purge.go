@@ -302,7 +302,8 @@ func recordApprovePurgeCommand(a *cli.App) *cobra.Command {
 		Long: `Approve the purge of a record that another officer has blocked. This is final. The node has the order countersigned and deletes
 without a waiting time; a centre that is offline follows when it returns. "record purge-report" shows how far that is.
 Give the IDs of the classified items, with all that the block names, to keep the others. One whose pages cannot be parted from a
-classified item's takes --give-up. If another item proves classified later, repeat the command with its ID.`,
+classified item's takes --give-up. If another item proves classified later, block it, and approve that under its new ID.
+For one that has not moved yet, repeat this command with its ID.`,
 		Args: purgeArgs,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		number, items, err := purgeTarget(args)

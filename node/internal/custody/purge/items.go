@@ -127,6 +127,9 @@ func includes(all, some []uint32) bool {
 
 // keepWork carries out what an approval says of items. A repeated one can only name more.
 func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge, req *nodepb.ApprovePurgeRequest) error {
+	if err := s.notMoved(ctx, rec, p, req); err != nil {
+		return err
+	}
 	if req.GetWhole() {
 		if !registry.KeepsWork(p) {
 			return nil
@@ -153,6 +156,36 @@ func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *regis
 		return s.proposeWork(ctx, p, c)
 	}
 	return s.keep(ctx, p, c)
+}
+
+// notMoved refuses to extend an approved purge to an item that is in another record by now. This purge would not delete it there, and
+// one officer alone would erase the work on it.
+func (s *Service) notMoved(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge, req *nodepb.ApprovePurgeRequest) error {
+	if p.GetApproval() == nil || !registry.KeepsWork(p) {
+		return nil
+	}
+	ordinals, err := s.ordinalsOf(ctx, rec, req.GetItems())
+	if err != nil {
+		return err
+	}
+
+	for _, link := range rec.GetContinuedBy() {
+		for ordinal := link.GetFirst(); ordinal < link.GetFirst()+link.GetCount(); ordinal++ {
+			if !req.GetWhole() && !slices.Contains(ordinals, ordinal) {
+				continue
+			}
+
+			x, err := s.c.Ledger.State().Moved(registry.Version{Record: rec, Ordinal: int(ordinal)})
+			if err != nil {
+				return err
+			}
+			if x.Record.GetSeq() != rec.GetSeq() && x.Record.GetPurgedAtMillis() == 0 {
+				old, present := item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}, item.ID{Record: x.Record.GetNumber(), Ordinal: x.Ordinal}
+				return message.New("purge.item_moved", "item", old.String(), "present", present.String()).Wrap(rpc.ErrState)
+			}
+		}
+	}
+	return nil
 }
 
 // releaseScans ends the blocks of spared scans whose items have moved or come in again. After the purge of their original, it approves the
