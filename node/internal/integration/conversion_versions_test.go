@@ -126,3 +126,49 @@ func TestAConversionIsReviewedOnceItsItemIsDestroyed(t *testing.T) {
 	must(t, c.checkAtCounter(conversion))
 	wantEqual(t, "the catalogue", c.published(), `addRows([["转换件"]]);`)
 }
+
+func TestARunCountsWhatARegistrarHasDecided(t *testing.T) {
+	fixture.Slow(t)
+	if _, err := exec.LookPath("gs"); err != nil {
+		t.Skip(err)
+	}
+	t.Parallel()
+	page := func(width int) string { return string(structuretest.DrawnPDF(fmt.Sprintf("72 72 %d 100 re f", width))) }
+	c := servicetest.NewCentre(t, func(cfg *config.Config) {
+		cfg.Conversion.Formats, cfg.Viewer.Timeout = []string{".pdf"}, 5*time.Minute
+	})
+	c.RealReports = true
+	rec := c.Delivered(t, intake.Record{Title: "文书"}, map[string]string{"a.pdf": page(100), "b.pdf": page(200)})
+	c.ListItems(t)
+	c.Transferred(t, rec.GetNumber())
+	c.Catalogued(t)
+
+	s, staff := conversion.Server{Service: c.Conversion}, c.Caller(t, "registrar", identity.Registrar)
+	wantCounts := func(want string) {
+		t.Helper()
+		must(t, errorOf(s.Jobs()[1].Run(t.Context())))
+		run, err := s.Show(staff, &nodepb.ShowConversionRequest{})
+		must(t, err)
+		wantEqual(t, "registered, waiting and failed", fmt.Sprint(run.GetRegistered(), run.GetWaiting(), run.GetFailed()), want)
+	}
+
+	must(t, errorOf(s.Start(staff, &nodepb.StartConversionRequest{Records: []string{rec.GetNumber()}})))
+	ended := make(chan error, 1)
+	go func() { ended <- errorOf(s.Jobs()[0].Run(t.Context())) }()
+	leaveToOfficer := func(s *intake.State) error { s.OfficerOnly = true; return nil }
+	fixture.Until(t, "the run ends", func() bool {
+		for _, x := range c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Received}}) {
+			must(t, c.Pipeline.SetState(x.ID, leaveToOfficer), c.Pipeline.Inspect(t.Context(), x.ID))
+		}
+		return len(ended) > 0
+	})
+	must(t, <-ended)
+	wantCounts("0 2 0")
+
+	waiting := c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected}})
+	must(t, c.Pipeline.Decide(waiting[0].ID, "accept", c.Officer("deputy"), nil))
+	c.Register(t)
+	wantCounts("1 1 0")
+	must(t, c.Pipeline.Decide(waiting[1].ID, "refuse", c.Officer("deputy"), []string{"不需要"}))
+	wantCounts("1 0 1")
+}

@@ -14,7 +14,7 @@ func (s *Service) ExportRun() (_ json.RawMessage, active bool, _ error) {
 	if r.ID == "" {
 		return nil, false, nil
 	}
-	r.Records, r.Items, r.Pending, r.Failures = nil, nil, nil, r.Failures[:min(len(r.Failures), exportedFailures)]
+	r.Records, r.Items, r.Pending, r.Undecided, r.Failures = nil, nil, nil, nil, r.Failures[:min(len(r.Failures), exportedFailures)]
 	text, err := json.Marshal(r)
 	return text, r.active(), err
 }

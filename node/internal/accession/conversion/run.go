@@ -48,6 +48,7 @@ type run struct {
 	Ordinal int    `json:"ordinal"`
 
 	Pending    []pending `json:"pending,omitempty"`
+	Undecided  []pending `json:"undecided,omitempty"` // the results that count as waiting
 	Registered uint64    `json:"registered"`
 	Waiting    uint64    `json:"waiting"`
 	Failed     uint64    `json:"failed"`
@@ -88,7 +89,7 @@ func (s *Service) update(change func(*run) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.run
-	next.Pending, next.Failures = slices.Clone(next.Pending), slices.Clone(next.Failures)
+	next.Pending, next.Undecided, next.Failures = slices.Clone(next.Pending), slices.Clone(next.Undecided), slices.Clone(next.Failures)
 	if err := change(&next); err != nil {
 		return err
 	}

@@ -138,10 +138,39 @@ func (s *Service) conclude(p pending, f *failure, number string) error {
 		case number != "":
 			r.Registered++
 		default:
-			r.Waiting++
+			r.Waiting, r.Undecided = r.Waiting+1, append(r.Undecided, p)
 		}
 		return nil
 	})
+}
+
+// countDecided counts the results that were left to a registrar anew, once they are registered, turned down or erased.
+func (s *Service) countDecided() error {
+	for _, p := range s.current().Undecided {
+		sub, here := s.c.Quarantine.Summary(p.Submission)
+		if here && slices.Contains(recordinfo.WaitingPhases(), sub.Phase) {
+			continue
+		}
+
+		err := s.update(func(r *run) error {
+			at := slices.Index(r.Undecided, p)
+			if at < 0 { // another run has begun
+				return nil
+			}
+
+			r.Waiting, r.Undecided = r.Waiting-1, slices.Delete(r.Undecided, at, at+1)
+			if sub.Phase == intake.Registered {
+				r.Registered++
+			} else {
+				r.fail(failure{Item: p.Item.String(), Reason: reasonWithdrawn})
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eraseUnwanted removes from the quarantine the results that will never be registered. They have the title and the content of an original
@@ -164,5 +193,5 @@ func (s *Service) eraseUnwanted(context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return s.countDecided()
 }
