@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/papers/appraisal"
 )
@@ -77,6 +79,25 @@ func TestApprovedRequestsFollowTheOtherItemsOfAPurgedRecord(t *testing.T) {
 		t.Errorf("the request is shown as %v", u)
 	}
 	p.wantDownload(unit, "周一开会", unitAsks(2))
+}
+
+func TestARequestThatQuotesATitleGoesOnlyWithThatItem(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := scanningAt(t, servicetest.NewCentre(t), threeItems())
+	p := purging{c.Centre, t, c.rec}
+	request := c.Approved(t, c.staff, &nodepb.UseRequest{
+		Id: use.NewID(time.Now()), Selection: &nodepb.Selection{Items: []string{c.id(2)}}, Recipient: "读者", Purpose: "查阅会议通知", Basis: "介绍信",
+	})
+
+	must(t, p.block(1), p.approve(false, 1))
+	p.awaitOrders()
+	p.wantDownload(c.staff, "周一开会", request, 2)
+
+	rest := p.remainder()
+	must(t, p.block(2), rest.approve(false, 1))
+	p.awaitOrders()
+	wantEqual(t, "the purpose after the purge of its item", c.shownUse(request).GetRequest().GetPurpose(), "")
 }
 
 func TestARedrawnItemNeedsNewDecisions(t *testing.T) {

@@ -159,7 +159,7 @@ func isGone(rec *registrypb.Record, err error) bool {
 }
 
 // quotingTexts returns the access requests, restores, verifications, drill reports and appraisals that name a record and quote a title
-// or a file name of it. If its items cannot be read, naming it is enough.
+// or a file name that goes with it. If its items cannot be read, naming it is enough.
 func (s *Service) quotingTexts(ctx context.Context, rec *registrypb.Record) ([]*registrypb.PurgedText, error) {
 	if err := s.c.Outbox.Flush(ctx); err != nil { // a request or a restore may still wait there
 		return nil, err
@@ -167,9 +167,30 @@ func (s *Service) quotingTexts(ctx context.Context, rec *registrypb.Record) ([]*
 	if err := s.c.Repositories.CatchUp(ctx); err != nil {
 		return nil, err
 	}
+	state := s.c.Ledger.State()
+	blocked, err := state.RecordBySeq(rec.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+
+	// A text that an earlier purge has left for a spared item names that record.
+	lineage, numbers := state.Lineage(), []string{rec.GetNumber()}
+	for _, other := range lineage.Related(blocked) {
+		if other.GetSeq() < rec.GetSeq() && registry.Blocked(other) {
+			numbers = append(numbers, other.GetNumber())
+		}
+	}
+	if err := lineage.Err(); err != nil {
+		return nil, err
+	}
+
 	title, _, _ := recordinfo.TitleOf(s.c.Keys, rec)
 	names := map[string]bool{title: true}
 	unread := s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {
+		if _, spared, err := state.Spared(registry.Version{Record: blocked, Ordinal: now.ID.Ordinal}); spared || err != nil {
+			return err
+		}
+
 		it := now.Item
 		names[it.Title] = true
 		for _, f := range it.Files {
@@ -179,13 +200,14 @@ func (s *Service) quotingTexts(ctx context.Context, rec *registrypb.Record) ([]*
 	})
 	delete(names, "")
 	quoted := slices.Collect(maps.Keys(names))
-	return s.c.Ledger.State().SealedTexts(s.c.Node.Centre, func(sealed [][]byte) bool {
+	return state.SealedTexts(s.c.Node.Centre, func(sealed [][]byte) bool {
 		var text string
 		for _, b := range sealed {
 			hidden, _ := s.c.Keys.OpenHidden(b) // what no key opens quotes nothing
 			text += strings.Join(slices.Collect(maps.Values(hidden.Fields)), "\n")
 		}
-		return strings.Contains(text, rec.GetNumber()) && (unread != nil || slices.ContainsFunc(quoted, func(name string) bool { return quotes(text, name) }))
+		isNamed := slices.ContainsFunc(numbers, func(number string) bool { return strings.Contains(text, number) })
+		return isNamed && (unread != nil || slices.ContainsFunc(quoted, func(name string) bool { return quotes(text, name) }))
 	})
 }
 
