@@ -127,11 +127,11 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 	return items
 }
 
-func (n *Node) dueVoters(now, horizon time.Time) ([]*nodepb.DueItem, error) {
+func (n *Node) dueVoters(now, _ time.Time) ([]*nodepb.DueItem, error) {
 	if n.services.Offsite.VotersAcknowledgedUntil(now) != 0 {
 		return nil, nil
 	}
-	return n.services.Cluster.DueVoters(now, horizon)
+	return n.services.Cluster.DueVoters(n.services.Readiness.Online())
 }
 
 // preparedBy reports whether a reminder is of a second step, and names an officer as the one who took the first.

@@ -359,11 +359,13 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("date", "")
 		},
 		"voters": func(t *testing.T, o *office) {
+			var online []string
 			for _, code := range []string{"330102", "330200"} {
 				m := fixture.MemberOf(t, code)
 				m.Voter = false
-				o.Enrol(t, m)
+				online = append(online, o.Enrol(t, m))
 			}
+			o.Readiness.Online = func() []string { return online }
 			o.waits("voters", "operator", "宁波市", "members/promote?id=330200")
 		},
 		"share own_share sheet departure": func(t *testing.T, o *office) {

@@ -182,9 +182,10 @@ func TestRecoverableFromASet(t *testing.T) {
 func TestThreeCentresAreLedToThreeVoters(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
+	var online []string
 	want := func(codes ...string) {
 		t.Helper()
-		items, err := c.Cluster.DueVoters(time.Time{}, time.Time{})
+		items, err := c.Cluster.DueVoters(online)
 		if err != nil || !slices.EqualFunc(items, codes, func(i *nodepb.DueItem, code string) bool { return i.GetSubject() == code }) {
 			t.Errorf("DueVoters = %v, %v; want %v", items, err, codes)
 		}
@@ -198,6 +199,10 @@ func TestThreeCentresAreLedToThreeVoters(t *testing.T) {
 	county := join("330102")
 	want()
 	city := join("330200")
+	want()
+	online = []string{county}
+	want("330102")
+	online = []string{county, city}
 	want("330200")
 	c.ChangeVote(t, city, []byte("sealed"))
 	want("330102")

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -16,7 +16,8 @@ import (
 const advisedVoters = 3
 
 // DueVoters proposes the next voter while the network could have three and has fewer. Only the centre with the CA can give a vote.
-func (s *Service) DueVoters(_, _ time.Time) ([]*nodepb.DueItem, error) {
+// online has the server IDs of the members that are alive.
+func (s *Service) DueVoters(online []string) ([]*nodepb.DueItem, error) {
 	if s.CAHolder() != s.serverID {
 		return nil, nil
 	}
@@ -35,6 +36,12 @@ func (s *Service) DueVoters(_, _ time.Time) ([]*nodepb.DueItem, error) {
 		}
 	}
 	if voters >= advisedVoters || voters+len(candidates) < advisedVoters {
+		return nil, nil
+	}
+
+	// A centre that is off would be refused the vote.
+	candidates = slices.DeleteFunc(candidates, func(m *registrypb.Member) bool { return !slices.Contains(online, registry.MemberID(m)) })
+	if len(candidates) == 0 {
 		return nil, nil
 	}
 
