@@ -523,12 +523,18 @@ type LowerCentre struct {
 	CopiesWanted       uint32                 `protobuf:"varint,8,opt,name=copies_wanted,json=copiesWanted,proto3" json:"copies_wanted,omitempty"`                      // by that repository's class
 	DrillAtMillis      int64                  `protobuf:"varint,9,opt,name=drill_at_millis,json=drillAtMillis,proto3" json:"drill_at_millis,omitempty"`                 // of the last drill of copies; 0 = there was none
 	DrillResult        string                 `protobuf:"bytes,10,opt,name=drill_result,json=drillResult,proto3" json:"drill_result,omitempty"`                         // back, failed or not_run; empty if this centre cannot open the report
-	Alarms             *AlarmCount            `protobuf:"bytes,11,opt,name=alarms,proto3" json:"alarms,omitempty"`                                                      // absent: the centre did not answer, or runs an earlier release
+	Alarms             *AlarmCount            `protobuf:"bytes,11,opt,name=alarms,proto3" json:"alarms,omitempty"`                                                      // absent: the centre does not answer now
 	OverdueNotices     uint32                 `protobuf:"varint,12,opt,name=overdue_notices,json=overdueNotices,proto3" json:"overdue_notices,omitempty"`               // of this centre, that it has not replied to in time
 	OverdueUnitNotices uint32                 `protobuf:"varint,13,opt,name=overdue_unit_notices,json=overdueUnitNotices,proto3" json:"overdue_unit_notices,omitempty"` // of its own, that its units and lower centres have not replied to in time
 	Staffing           string                 `protobuf:"bytes,14,opt,name=staffing,proto3" json:"staffing,omitempty"`                                                  // separate or small, by its last report; empty: it has sent none
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// silent, unrecoverable or critical, which raise the alarm lower-centre if they last; else unknown, attention or sound
+	Condition             string      `protobuf:"bytes,15,opt,name=condition,proto3" json:"condition,omitempty"`
+	LastAnswer            *AlarmCount `protobuf:"bytes,16,opt,name=last_answer,json=lastAnswer,proto3" json:"last_answer,omitempty"`                                     // also of a centre that does not answer now; absent: it never has
+	LastContactMillis     int64       `protobuf:"varint,17,opt,name=last_contact_millis,json=lastContactMillis,proto3" json:"last_contact_millis,omitempty"`             // when it gave that answer
+	UnansweredSinceMillis int64       `protobuf:"varint,18,opt,name=unanswered_since_millis,json=unansweredSinceMillis,proto3" json:"unanswered_since_millis,omitempty"` // 0 = it has answered the last question, or was not asked yet
+	UnitsCutOff           uint32      `protobuf:"varint,19,opt,name=units_cut_off,json=unitsCutOff,proto3" json:"units_cut_off,omitempty"`                               // while it does not answer, its units that have a credential or a browser
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *LowerCentre) Reset() {
@@ -659,6 +665,41 @@ func (x *LowerCentre) GetStaffing() string {
 	return ""
 }
 
+func (x *LowerCentre) GetCondition() string {
+	if x != nil {
+		return x.Condition
+	}
+	return ""
+}
+
+func (x *LowerCentre) GetLastAnswer() *AlarmCount {
+	if x != nil {
+		return x.LastAnswer
+	}
+	return nil
+}
+
+func (x *LowerCentre) GetLastContactMillis() int64 {
+	if x != nil {
+		return x.LastContactMillis
+	}
+	return 0
+}
+
+func (x *LowerCentre) GetUnansweredSinceMillis() int64 {
+	if x != nil {
+		return x.UnansweredSinceMillis
+	}
+	return 0
+}
+
+func (x *LowerCentre) GetUnitsCutOff() uint32 {
+	if x != nil {
+		return x.UnitsCutOff
+	}
+	return 0
+}
+
 type CountAlarmsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -700,6 +741,8 @@ type AlarmCount struct {
 	Open           uint32                 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`
 	Critical       uint32                 `protobuf:"varint,2,opt,name=critical,proto3" json:"critical,omitempty"`            // of them
 	Recoverability *Recoverability        `protobuf:"bytes,3,opt,name=recoverability,proto3" json:"recoverability,omitempty"` // absent before release 0.5
+	Kinds          []string               `protobuf:"bytes,4,rep,name=kinds,proto3" json:"kinds,omitempty"`                   // of the open alarms, the most urgent first; empty before release 0.7
+	Release        string                 `protobuf:"bytes,5,opt,name=release,proto3" json:"release,omitempty"`               // of the centre's program; empty before release 0.7
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -755,6 +798,345 @@ func (x *AlarmCount) GetRecoverability() *Recoverability {
 	return nil
 }
 
+func (x *AlarmCount) GetKinds() []string {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *AlarmCount) GetRelease() string {
+	if x != nil {
+		return x.Release
+	}
+	return ""
+}
+
+type CentreHistoryRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FromMillis    int64                  `protobuf:"varint,1,opt,name=from_millis,json=fromMillis,proto3" json:"from_millis,omitempty"`    // in the first day; 0 = a year before the end
+	UntilMillis   int64                  `protobuf:"varint,2,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // the first instant after the period; 0 or in the future = now
+	Format        string                 `protobuf:"bytes,3,opt,name=format,proto3" json:"format,omitempty"`                               // xlsx or csv; empty = no file
+	Lang          string                 `protobuf:"bytes,4,opt,name=lang,proto3" json:"lang,omitempty"`                                   // of the file: zh-CN (default) or en
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CentreHistoryRequest) Reset() {
+	*x = CentreHistoryRequest{}
+	mi := &file_node_nodepb_supervision_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CentreHistoryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CentreHistoryRequest) ProtoMessage() {}
+
+func (x *CentreHistoryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_supervision_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CentreHistoryRequest.ProtoReflect.Descriptor instead.
+func (*CentreHistoryRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CentreHistoryRequest) GetFromMillis() int64 {
+	if x != nil {
+		return x.FromMillis
+	}
+	return 0
+}
+
+func (x *CentreHistoryRequest) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+func (x *CentreHistoryRequest) GetFormat() string {
+	if x != nil {
+		return x.Format
+	}
+	return ""
+}
+
+func (x *CentreHistoryRequest) GetLang() string {
+	if x != nil {
+		return x.Lang
+	}
+	return ""
+}
+
+type CentreHistoryReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FirstDay      string                 `protobuf:"bytes,1,opt,name=first_day,json=firstDay,proto3" json:"first_day,omitempty"` // of the period in Beijing, as 2026-01-01
+	LastDay       string                 `protobuf:"bytes,2,opt,name=last_day,json=lastDay,proto3" json:"last_day,omitempty"`
+	Centres       []*CentreHistory       `protobuf:"bytes,3,rep,name=centres,proto3" json:"centres,omitempty"` // by code: those below this one now, and those that were measured in the period
+	File          []byte                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CentreHistoryReply) Reset() {
+	*x = CentreHistoryReply{}
+	mi := &file_node_nodepb_supervision_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CentreHistoryReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CentreHistoryReply) ProtoMessage() {}
+
+func (x *CentreHistoryReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_supervision_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CentreHistoryReply.ProtoReflect.Descriptor instead.
+func (*CentreHistoryReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CentreHistoryReply) GetFirstDay() string {
+	if x != nil {
+		return x.FirstDay
+	}
+	return ""
+}
+
+func (x *CentreHistoryReply) GetLastDay() string {
+	if x != nil {
+		return x.LastDay
+	}
+	return ""
+}
+
+func (x *CentreHistoryReply) GetCentres() []*CentreHistory {
+	if x != nil {
+		return x.Centres
+	}
+	return nil
+}
+
+func (x *CentreHistoryReply) GetFile() []byte {
+	if x != nil {
+		return x.File
+	}
+	return nil
+}
+
+// CentreHistory counts days. One counts for a fault that was found at any time of it, so it may count for several.
+type CentreHistory struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Code              string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Name              string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	DaysMeasured      uint32                 `protobuf:"varint,3,opt,name=days_measured,json=daysMeasured,proto3" json:"days_measured,omitempty"` // on which this server has asked; nothing is known of the others
+	DaysAnswered      uint32                 `protobuf:"varint,4,opt,name=days_answered,json=daysAnswered,proto3" json:"days_answered,omitempty"`
+	DaysSilent        uint32                 `protobuf:"varint,5,opt,name=days_silent,json=daysSilent,proto3" json:"days_silent,omitempty"`
+	DaysUnrecoverable uint32                 `protobuf:"varint,6,opt,name=days_unrecoverable,json=daysUnrecoverable,proto3" json:"days_unrecoverable,omitempty"`
+	DaysCritical      uint32                 `protobuf:"varint,7,opt,name=days_critical,json=daysCritical,proto3" json:"days_critical,omitempty"`
+	DaysBelowClass    uint32                 `protobuf:"varint,8,opt,name=days_below_class,json=daysBelowClass,proto3" json:"days_below_class,omitempty"`    // at the day's last measurement
+	Drills            uint32                 `protobuf:"varint,9,opt,name=drills,proto3" json:"drills,omitempty"`                                            // of copies, that were registered in the period
+	DrillsPassed      uint32                 `protobuf:"varint,10,opt,name=drills_passed,json=drillsPassed,proto3" json:"drills_passed,omitempty"`           // of them, whose report this centre can open, and says that all came back
+	LastMeasuredDay   string                 `protobuf:"bytes,11,opt,name=last_measured_day,json=lastMeasuredDay,proto3" json:"last_measured_day,omitempty"` // empty = none; the following are of that day's last measurement
+	Condition         string                 `protobuf:"bytes,12,opt,name=condition,proto3" json:"condition,omitempty"`
+	Recoverable       string                 `protobuf:"bytes,13,opt,name=recoverable,proto3" json:"recoverable,omitempty"` // by the last answer until then; empty = there was none
+	LastContactMillis int64                  `protobuf:"varint,14,opt,name=last_contact_millis,json=lastContactMillis,proto3" json:"last_contact_millis,omitempty"`
+	Copies            uint32                 `protobuf:"varint,15,opt,name=copies,proto3" json:"copies,omitempty"`
+	CopiesWanted      uint32                 `protobuf:"varint,16,opt,name=copies_wanted,json=copiesWanted,proto3" json:"copies_wanted,omitempty"`
+	AlarmKinds        []string               `protobuf:"bytes,17,rep,name=alarm_kinds,json=alarmKinds,proto3" json:"alarm_kinds,omitempty"`
+	Release           string                 `protobuf:"bytes,18,opt,name=release,proto3" json:"release,omitempty"`
+	UnitsCutOff       uint32                 `protobuf:"varint,19,opt,name=units_cut_off,json=unitsCutOff,proto3" json:"units_cut_off,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *CentreHistory) Reset() {
+	*x = CentreHistory{}
+	mi := &file_node_nodepb_supervision_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CentreHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CentreHistory) ProtoMessage() {}
+
+func (x *CentreHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_supervision_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CentreHistory.ProtoReflect.Descriptor instead.
+func (*CentreHistory) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *CentreHistory) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *CentreHistory) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CentreHistory) GetDaysMeasured() uint32 {
+	if x != nil {
+		return x.DaysMeasured
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDaysAnswered() uint32 {
+	if x != nil {
+		return x.DaysAnswered
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDaysSilent() uint32 {
+	if x != nil {
+		return x.DaysSilent
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDaysUnrecoverable() uint32 {
+	if x != nil {
+		return x.DaysUnrecoverable
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDaysCritical() uint32 {
+	if x != nil {
+		return x.DaysCritical
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDaysBelowClass() uint32 {
+	if x != nil {
+		return x.DaysBelowClass
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDrills() uint32 {
+	if x != nil {
+		return x.Drills
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetDrillsPassed() uint32 {
+	if x != nil {
+		return x.DrillsPassed
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetLastMeasuredDay() string {
+	if x != nil {
+		return x.LastMeasuredDay
+	}
+	return ""
+}
+
+func (x *CentreHistory) GetCondition() string {
+	if x != nil {
+		return x.Condition
+	}
+	return ""
+}
+
+func (x *CentreHistory) GetRecoverable() string {
+	if x != nil {
+		return x.Recoverable
+	}
+	return ""
+}
+
+func (x *CentreHistory) GetLastContactMillis() int64 {
+	if x != nil {
+		return x.LastContactMillis
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetCopies() uint32 {
+	if x != nil {
+		return x.Copies
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetCopiesWanted() uint32 {
+	if x != nil {
+		return x.CopiesWanted
+	}
+	return 0
+}
+
+func (x *CentreHistory) GetAlarmKinds() []string {
+	if x != nil {
+		return x.AlarmKinds
+	}
+	return nil
+}
+
+func (x *CentreHistory) GetRelease() string {
+	if x != nil {
+		return x.Release
+	}
+	return ""
+}
+
+func (x *CentreHistory) GetUnitsCutOff() uint32 {
+	if x != nil {
+		return x.UnitsCutOff
+	}
+	return 0
+}
+
 type WriteDossierRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FromMillis    int64                  `protobuf:"varint,1,opt,name=from_millis,json=fromMillis,proto3" json:"from_millis,omitempty"`    // 0 = a year before the end
@@ -766,7 +1148,7 @@ type WriteDossierRequest struct {
 
 func (x *WriteDossierRequest) Reset() {
 	*x = WriteDossierRequest{}
-	mi := &file_node_nodepb_supervision_proto_msgTypes[11]
+	mi := &file_node_nodepb_supervision_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +1160,7 @@ func (x *WriteDossierRequest) String() string {
 func (*WriteDossierRequest) ProtoMessage() {}
 
 func (x *WriteDossierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_supervision_proto_msgTypes[11]
+	mi := &file_node_nodepb_supervision_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +1173,7 @@ func (x *WriteDossierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteDossierRequest.ProtoReflect.Descriptor instead.
 func (*WriteDossierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WriteDossierRequest) GetFromMillis() int64 {
@@ -825,7 +1207,7 @@ type Dossier struct {
 
 func (x *Dossier) Reset() {
 	*x = Dossier{}
-	mi := &file_node_nodepb_supervision_proto_msgTypes[12]
+	mi := &file_node_nodepb_supervision_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +1219,7 @@ func (x *Dossier) String() string {
 func (*Dossier) ProtoMessage() {}
 
 func (x *Dossier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_supervision_proto_msgTypes[12]
+	mi := &file_node_nodepb_supervision_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +1232,7 @@ func (x *Dossier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dossier.ProtoReflect.Descriptor instead.
 func (*Dossier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Dossier) GetFile() []byte {
@@ -879,7 +1261,7 @@ type DossierRow struct {
 
 func (x *DossierRow) Reset() {
 	*x = DossierRow{}
-	mi := &file_node_nodepb_supervision_proto_msgTypes[13]
+	mi := &file_node_nodepb_supervision_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +1273,7 @@ func (x *DossierRow) String() string {
 func (*DossierRow) ProtoMessage() {}
 
 func (x *DossierRow) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_supervision_proto_msgTypes[13]
+	mi := &file_node_nodepb_supervision_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +1286,7 @@ func (x *DossierRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DossierRow.ProtoReflect.Descriptor instead.
 func (*DossierRow) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_supervision_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DossierRow) GetId() string {
@@ -974,7 +1356,7 @@ const file_node_nodepb_supervision_proto_rawDesc = "" +
 	"\tat_millis\x18\b \x01(\x03R\batMillis\"\x14\n" +
 	"\x12ListCentresRequest\"J\n" +
 	"\x10ListCentresReply\x126\n" +
-	"\acentres\x18\x01 \x03(\v2\x1c.dengbei.node.v1.LowerCentreR\acentres\"\xff\x03\n" +
+	"\acentres\x18\x01 \x03(\v2\x1c.dengbei.node.v1.LowerCentreR\acentres\"\xe7\x05\n" +
 	"\vLowerCentre\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12$\n" +
@@ -991,13 +1373,55 @@ const file_node_nodepb_supervision_proto_rawDesc = "" +
 	"\x06alarms\x18\v \x01(\v2\x1b.dengbei.node.v1.AlarmCountR\x06alarms\x12'\n" +
 	"\x0foverdue_notices\x18\f \x01(\rR\x0eoverdueNotices\x120\n" +
 	"\x14overdue_unit_notices\x18\r \x01(\rR\x12overdueUnitNotices\x12\x1a\n" +
-	"\bstaffing\x18\x0e \x01(\tR\bstaffing\"\x14\n" +
-	"\x12CountAlarmsRequest\"\x85\x01\n" +
+	"\bstaffing\x18\x0e \x01(\tR\bstaffing\x12\x1c\n" +
+	"\tcondition\x18\x0f \x01(\tR\tcondition\x12<\n" +
+	"\vlast_answer\x18\x10 \x01(\v2\x1b.dengbei.node.v1.AlarmCountR\n" +
+	"lastAnswer\x12.\n" +
+	"\x13last_contact_millis\x18\x11 \x01(\x03R\x11lastContactMillis\x126\n" +
+	"\x17unanswered_since_millis\x18\x12 \x01(\x03R\x15unansweredSinceMillis\x12\"\n" +
+	"\runits_cut_off\x18\x13 \x01(\rR\vunitsCutOff\"\x14\n" +
+	"\x12CountAlarmsRequest\"\xb5\x01\n" +
 	"\n" +
 	"AlarmCount\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\rR\x04open\x12\x1a\n" +
 	"\bcritical\x18\x02 \x01(\rR\bcritical\x12G\n" +
-	"\x0erecoverability\x18\x03 \x01(\v2\x1f.dengbei.node.v1.RecoverabilityR\x0erecoverability\"m\n" +
+	"\x0erecoverability\x18\x03 \x01(\v2\x1f.dengbei.node.v1.RecoverabilityR\x0erecoverability\x12\x14\n" +
+	"\x05kinds\x18\x04 \x03(\tR\x05kinds\x12\x18\n" +
+	"\arelease\x18\x05 \x01(\tR\arelease\"\x86\x01\n" +
+	"\x14CentreHistoryRequest\x12\x1f\n" +
+	"\vfrom_millis\x18\x01 \x01(\x03R\n" +
+	"fromMillis\x12!\n" +
+	"\funtil_millis\x18\x02 \x01(\x03R\vuntilMillis\x12\x16\n" +
+	"\x06format\x18\x03 \x01(\tR\x06format\x12\x12\n" +
+	"\x04lang\x18\x04 \x01(\tR\x04lang\"\x9a\x01\n" +
+	"\x12CentreHistoryReply\x12\x1b\n" +
+	"\tfirst_day\x18\x01 \x01(\tR\bfirstDay\x12\x19\n" +
+	"\blast_day\x18\x02 \x01(\tR\alastDay\x128\n" +
+	"\acentres\x18\x03 \x03(\v2\x1e.dengbei.node.v1.CentreHistoryR\acentres\x12\x12\n" +
+	"\x04file\x18\x04 \x01(\fR\x04file\"\x95\x05\n" +
+	"\rCentreHistory\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
+	"\rdays_measured\x18\x03 \x01(\rR\fdaysMeasured\x12#\n" +
+	"\rdays_answered\x18\x04 \x01(\rR\fdaysAnswered\x12\x1f\n" +
+	"\vdays_silent\x18\x05 \x01(\rR\n" +
+	"daysSilent\x12-\n" +
+	"\x12days_unrecoverable\x18\x06 \x01(\rR\x11daysUnrecoverable\x12#\n" +
+	"\rdays_critical\x18\a \x01(\rR\fdaysCritical\x12(\n" +
+	"\x10days_below_class\x18\b \x01(\rR\x0edaysBelowClass\x12\x16\n" +
+	"\x06drills\x18\t \x01(\rR\x06drills\x12#\n" +
+	"\rdrills_passed\x18\n" +
+	" \x01(\rR\fdrillsPassed\x12*\n" +
+	"\x11last_measured_day\x18\v \x01(\tR\x0flastMeasuredDay\x12\x1c\n" +
+	"\tcondition\x18\f \x01(\tR\tcondition\x12 \n" +
+	"\vrecoverable\x18\r \x01(\tR\vrecoverable\x12.\n" +
+	"\x13last_contact_millis\x18\x0e \x01(\x03R\x11lastContactMillis\x12\x16\n" +
+	"\x06copies\x18\x0f \x01(\rR\x06copies\x12#\n" +
+	"\rcopies_wanted\x18\x10 \x01(\rR\fcopiesWanted\x12\x1f\n" +
+	"\valarm_kinds\x18\x11 \x03(\tR\n" +
+	"alarmKinds\x12\x18\n" +
+	"\arelease\x18\x12 \x01(\tR\arelease\x12\"\n" +
+	"\runits_cut_off\x18\x13 \x01(\rR\vunitsCutOff\"m\n" +
 	"\x13WriteDossierRequest\x12\x1f\n" +
 	"\vfrom_millis\x18\x01 \x01(\x03R\n" +
 	"fromMillis\x12!\n" +
@@ -1023,12 +1447,16 @@ const file_node_nodepb_supervision_proto_rawDesc = "" +
 	"\x03Add\x12\x1f.dengbei.node.v1.AddStepRequest\x1a\x17.dengbei.node.v1.Matter\"\x0e\u0083\x1c\n" +
 	"\n" +
 	"\x02\x06\n" +
-	"\x18\x03\"\x02id2\x97\x02\n" +
-	"\aCentres\x12`\n" +
-	"\x04List\x12#.dengbei.node.v1.ListCentresRequest\x1a!.dengbei.node.v1.ListCentresReply\"\x10\u0083\x1c\t\n" +
-	"\x02\x06\t\x12\x01\x02\x18\x02\x90\x02\x01\x12X\n" +
+	"\x18\x03\"\x02id2\x82\x03\n" +
+	"\aCentres\x12a\n" +
+	"\x04List\x12#.dengbei.node.v1.ListCentresRequest\x1a!.dengbei.node.v1.ListCentresReply\"\x11\u0083\x1c\n" +
+	"\n" +
+	"\x03\x03\x06\t\x12\x01\x02\x18\x02\x90\x02\x01\x12h\n" +
+	"\aHistory\x12%.dengbei.node.v1.CentreHistoryRequest\x1a#.dengbei.node.v1.CentreHistoryReply\"\x11\u0083\x1c\n" +
+	"\n" +
+	"\x03\x03\x06\t\x12\x01\x02\x18\x02\x90\x02\x01\x12X\n" +
 	"\x06Alarms\x12#.dengbei.node.v1.CountAlarmsRequest\x1a\x1b.dengbei.node.v1.AlarmCount\"\f\u0083\x1c\x05\n" +
-	"\x01\v\x18\x02\x90\x02\x01\x12P\n" +
+	"\x01\v\x18\x01\x90\x02\x01\x12P\n" +
 	"\x05Reply\x12\x1f.dengbei.node.v1.AddStepRequest\x1a\x17.dengbei.node.v1.Matter\"\r\u0083\x1c\t\n" +
 	"\x01\v\x18\x03\"\x02id2c\n" +
 	"\bDossiers\x12W\n" +
@@ -1047,23 +1475,26 @@ func file_node_nodepb_supervision_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_supervision_proto_rawDescData
 }
 
-var file_node_nodepb_supervision_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_node_nodepb_supervision_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_node_nodepb_supervision_proto_goTypes = []any{
-	(*ListMattersRequest)(nil),  // 0: dengbei.node.v1.ListMattersRequest
-	(*ListMattersReply)(nil),    // 1: dengbei.node.v1.ListMattersReply
-	(*ShowMatterRequest)(nil),   // 2: dengbei.node.v1.ShowMatterRequest
-	(*AddStepRequest)(nil),      // 3: dengbei.node.v1.AddStepRequest
-	(*Matter)(nil),              // 4: dengbei.node.v1.Matter
-	(*MatterStep)(nil),          // 5: dengbei.node.v1.MatterStep
-	(*ListCentresRequest)(nil),  // 6: dengbei.node.v1.ListCentresRequest
-	(*ListCentresReply)(nil),    // 7: dengbei.node.v1.ListCentresReply
-	(*LowerCentre)(nil),         // 8: dengbei.node.v1.LowerCentre
-	(*CountAlarmsRequest)(nil),  // 9: dengbei.node.v1.CountAlarmsRequest
-	(*AlarmCount)(nil),          // 10: dengbei.node.v1.AlarmCount
-	(*WriteDossierRequest)(nil), // 11: dengbei.node.v1.WriteDossierRequest
-	(*Dossier)(nil),             // 12: dengbei.node.v1.Dossier
-	(*DossierRow)(nil),          // 13: dengbei.node.v1.DossierRow
-	(*Recoverability)(nil),      // 14: dengbei.node.v1.Recoverability
+	(*ListMattersRequest)(nil),   // 0: dengbei.node.v1.ListMattersRequest
+	(*ListMattersReply)(nil),     // 1: dengbei.node.v1.ListMattersReply
+	(*ShowMatterRequest)(nil),    // 2: dengbei.node.v1.ShowMatterRequest
+	(*AddStepRequest)(nil),       // 3: dengbei.node.v1.AddStepRequest
+	(*Matter)(nil),               // 4: dengbei.node.v1.Matter
+	(*MatterStep)(nil),           // 5: dengbei.node.v1.MatterStep
+	(*ListCentresRequest)(nil),   // 6: dengbei.node.v1.ListCentresRequest
+	(*ListCentresReply)(nil),     // 7: dengbei.node.v1.ListCentresReply
+	(*LowerCentre)(nil),          // 8: dengbei.node.v1.LowerCentre
+	(*CountAlarmsRequest)(nil),   // 9: dengbei.node.v1.CountAlarmsRequest
+	(*AlarmCount)(nil),           // 10: dengbei.node.v1.AlarmCount
+	(*CentreHistoryRequest)(nil), // 11: dengbei.node.v1.CentreHistoryRequest
+	(*CentreHistoryReply)(nil),   // 12: dengbei.node.v1.CentreHistoryReply
+	(*CentreHistory)(nil),        // 13: dengbei.node.v1.CentreHistory
+	(*WriteDossierRequest)(nil),  // 14: dengbei.node.v1.WriteDossierRequest
+	(*Dossier)(nil),              // 15: dengbei.node.v1.Dossier
+	(*DossierRow)(nil),           // 16: dengbei.node.v1.DossierRow
+	(*Recoverability)(nil),       // 17: dengbei.node.v1.Recoverability
 }
 var file_node_nodepb_supervision_proto_depIdxs = []int32{
 	4,  // 0: dengbei.node.v1.ListMattersReply.matters:type_name -> dengbei.node.v1.Matter
@@ -1071,27 +1502,31 @@ var file_node_nodepb_supervision_proto_depIdxs = []int32{
 	5,  // 2: dengbei.node.v1.Matter.steps:type_name -> dengbei.node.v1.MatterStep
 	8,  // 3: dengbei.node.v1.ListCentresReply.centres:type_name -> dengbei.node.v1.LowerCentre
 	10, // 4: dengbei.node.v1.LowerCentre.alarms:type_name -> dengbei.node.v1.AlarmCount
-	14, // 5: dengbei.node.v1.AlarmCount.recoverability:type_name -> dengbei.node.v1.Recoverability
-	13, // 6: dengbei.node.v1.Dossier.rows:type_name -> dengbei.node.v1.DossierRow
-	0,  // 7: dengbei.node.v1.Supervision.List:input_type -> dengbei.node.v1.ListMattersRequest
-	2,  // 8: dengbei.node.v1.Supervision.Show:input_type -> dengbei.node.v1.ShowMatterRequest
-	3,  // 9: dengbei.node.v1.Supervision.Add:input_type -> dengbei.node.v1.AddStepRequest
-	6,  // 10: dengbei.node.v1.Centres.List:input_type -> dengbei.node.v1.ListCentresRequest
-	9,  // 11: dengbei.node.v1.Centres.Alarms:input_type -> dengbei.node.v1.CountAlarmsRequest
-	3,  // 12: dengbei.node.v1.Centres.Reply:input_type -> dengbei.node.v1.AddStepRequest
-	11, // 13: dengbei.node.v1.Dossiers.Write:input_type -> dengbei.node.v1.WriteDossierRequest
-	1,  // 14: dengbei.node.v1.Supervision.List:output_type -> dengbei.node.v1.ListMattersReply
-	4,  // 15: dengbei.node.v1.Supervision.Show:output_type -> dengbei.node.v1.Matter
-	4,  // 16: dengbei.node.v1.Supervision.Add:output_type -> dengbei.node.v1.Matter
-	7,  // 17: dengbei.node.v1.Centres.List:output_type -> dengbei.node.v1.ListCentresReply
-	10, // 18: dengbei.node.v1.Centres.Alarms:output_type -> dengbei.node.v1.AlarmCount
-	4,  // 19: dengbei.node.v1.Centres.Reply:output_type -> dengbei.node.v1.Matter
-	12, // 20: dengbei.node.v1.Dossiers.Write:output_type -> dengbei.node.v1.Dossier
-	14, // [14:21] is the sub-list for method output_type
-	7,  // [7:14] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	10, // 5: dengbei.node.v1.LowerCentre.last_answer:type_name -> dengbei.node.v1.AlarmCount
+	17, // 6: dengbei.node.v1.AlarmCount.recoverability:type_name -> dengbei.node.v1.Recoverability
+	13, // 7: dengbei.node.v1.CentreHistoryReply.centres:type_name -> dengbei.node.v1.CentreHistory
+	16, // 8: dengbei.node.v1.Dossier.rows:type_name -> dengbei.node.v1.DossierRow
+	0,  // 9: dengbei.node.v1.Supervision.List:input_type -> dengbei.node.v1.ListMattersRequest
+	2,  // 10: dengbei.node.v1.Supervision.Show:input_type -> dengbei.node.v1.ShowMatterRequest
+	3,  // 11: dengbei.node.v1.Supervision.Add:input_type -> dengbei.node.v1.AddStepRequest
+	6,  // 12: dengbei.node.v1.Centres.List:input_type -> dengbei.node.v1.ListCentresRequest
+	11, // 13: dengbei.node.v1.Centres.History:input_type -> dengbei.node.v1.CentreHistoryRequest
+	9,  // 14: dengbei.node.v1.Centres.Alarms:input_type -> dengbei.node.v1.CountAlarmsRequest
+	3,  // 15: dengbei.node.v1.Centres.Reply:input_type -> dengbei.node.v1.AddStepRequest
+	14, // 16: dengbei.node.v1.Dossiers.Write:input_type -> dengbei.node.v1.WriteDossierRequest
+	1,  // 17: dengbei.node.v1.Supervision.List:output_type -> dengbei.node.v1.ListMattersReply
+	4,  // 18: dengbei.node.v1.Supervision.Show:output_type -> dengbei.node.v1.Matter
+	4,  // 19: dengbei.node.v1.Supervision.Add:output_type -> dengbei.node.v1.Matter
+	7,  // 20: dengbei.node.v1.Centres.List:output_type -> dengbei.node.v1.ListCentresReply
+	12, // 21: dengbei.node.v1.Centres.History:output_type -> dengbei.node.v1.CentreHistoryReply
+	10, // 22: dengbei.node.v1.Centres.Alarms:output_type -> dengbei.node.v1.AlarmCount
+	4,  // 23: dengbei.node.v1.Centres.Reply:output_type -> dengbei.node.v1.Matter
+	15, // 24: dengbei.node.v1.Dossiers.Write:output_type -> dengbei.node.v1.Dossier
+	17, // [17:25] is the sub-list for method output_type
+	9,  // [9:17] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_supervision_proto_init() }
@@ -1107,7 +1542,7 @@ func file_node_nodepb_supervision_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_supervision_proto_rawDesc), len(file_node_nodepb_supervision_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -209,9 +209,10 @@ var Supervision_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Centres_List_FullMethodName   = "/dengbei.node.v1.Centres/List"
-	Centres_Alarms_FullMethodName = "/dengbei.node.v1.Centres/Alarms"
-	Centres_Reply_FullMethodName  = "/dengbei.node.v1.Centres/Reply"
+	Centres_List_FullMethodName    = "/dengbei.node.v1.Centres/List"
+	Centres_History_FullMethodName = "/dengbei.node.v1.Centres/History"
+	Centres_Alarms_FullMethodName  = "/dengbei.node.v1.Centres/Alarms"
+	Centres_Reply_FullMethodName   = "/dengbei.node.v1.Centres/Reply"
 )
 
 // CentresClient is the client API for Centres service.
@@ -220,9 +221,11 @@ const (
 //
 // Centres is how a province or a city looks after the centres below it. Checks of them are matters of Supervision.
 type CentresClient interface {
-	// List gives a row for each member below this centre, by code.
+	// List gives a row for each member below this centre, by code. It asks none of them: the node does that every minute.
 	List(ctx context.Context, in *ListCentresRequest, opts ...grpc.CallOption) (*ListCentresReply, error)
-	// Alarms tells a higher centre how many alarms are open here, without their texts.
+	// History sums up what this server has measured of each lower centre in a period.
+	History(ctx context.Context, in *CentreHistoryRequest, opts ...grpc.CallOption) (*CentreHistoryReply, error)
+	// Alarms tells a higher centre how this one is. It names no record and no person.
 	Alarms(ctx context.Context, in *CountAlarmsRequest, opts ...grpc.CallOption) (*AlarmCount, error)
 	// Reply takes a lower centre's reply to a notice of this one.
 	Reply(ctx context.Context, in *AddStepRequest, opts ...grpc.CallOption) (*Matter, error)
@@ -240,6 +243,16 @@ func (c *centresClient) List(ctx context.Context, in *ListCentresRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListCentresReply)
 	err := c.cc.Invoke(ctx, Centres_List_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *centresClient) History(ctx context.Context, in *CentreHistoryRequest, opts ...grpc.CallOption) (*CentreHistoryReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CentreHistoryReply)
+	err := c.cc.Invoke(ctx, Centres_History_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -272,9 +285,11 @@ func (c *centresClient) Reply(ctx context.Context, in *AddStepRequest, opts ...g
 //
 // Centres is how a province or a city looks after the centres below it. Checks of them are matters of Supervision.
 type CentresServer interface {
-	// List gives a row for each member below this centre, by code.
+	// List gives a row for each member below this centre, by code. It asks none of them: the node does that every minute.
 	List(context.Context, *ListCentresRequest) (*ListCentresReply, error)
-	// Alarms tells a higher centre how many alarms are open here, without their texts.
+	// History sums up what this server has measured of each lower centre in a period.
+	History(context.Context, *CentreHistoryRequest) (*CentreHistoryReply, error)
+	// Alarms tells a higher centre how this one is. It names no record and no person.
 	Alarms(context.Context, *CountAlarmsRequest) (*AlarmCount, error)
 	// Reply takes a lower centre's reply to a notice of this one.
 	Reply(context.Context, *AddStepRequest) (*Matter, error)
@@ -290,6 +305,9 @@ type UnimplementedCentresServer struct{}
 
 func (UnimplementedCentresServer) List(context.Context, *ListCentresRequest) (*ListCentresReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method List not implemented")
+}
+func (UnimplementedCentresServer) History(context.Context, *CentreHistoryRequest) (*CentreHistoryReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method History not implemented")
 }
 func (UnimplementedCentresServer) Alarms(context.Context, *CountAlarmsRequest) (*AlarmCount, error) {
 	return nil, status.Error(codes.Unimplemented, "method Alarms not implemented")
@@ -332,6 +350,24 @@ func _Centres_List_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(CentresServer).List(ctx, req.(*ListCentresRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Centres_History_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CentreHistoryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CentresServer).History(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Centres_History_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CentresServer).History(ctx, req.(*CentreHistoryRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -382,6 +418,10 @@ var Centres_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "List",
 			Handler:    _Centres_List_Handler,
+		},
+		{
+			MethodName: "History",
+			Handler:    _Centres_History_Handler,
 		},
 		{
 			MethodName: "Alarms",
