@@ -128,6 +128,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	addAt(alarm.Secrecy, s.Pipeline.OverdueQuestions)
 	addAt(alarm.Import, s.Imports.Alarms)
 	addAt(alarm.StandIn, s.Superior.Alarms)
+	try(alarm.LowerCentre, func() ([]error, error) { return s.LowerCentres.Alarms(now) })
 	try(alarm.Deletion, s.Guard.Alarms)
 	try(alarm.Purge, s.Guard.PurgeAlarms)
 	try(alarm.Undeleted, func() ([]error, error) {

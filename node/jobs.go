@@ -34,7 +34,7 @@ func (n *Node) gatedJobs() []job.Job {
 		s.Corroboration.Job(n.ledger.Changed),
 		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Offline.Job(), s.Openings.Job(), s.Openings.CatalogueJob(),
 		s.Comparer.ConfirmJob(), s.Guard.Job(), s.Resealing.Job(), s.Exclusions.Job(), s.Rescan.Job(), s.Continuity.Job(), s.Remains.Job(),
-		s.Whereabouts.Job(),
+		s.Whereabouts.Job(), s.LowerCentres.Job(),
 	}
 	return slices.Concat(
 		own, s.Volumes.Jobs(), n.base.Storage.Jobs(), s.Checkpoint.Jobs(), s.Offsite.Jobs(), s.Records.Jobs(),

@@ -105,7 +105,10 @@ func (s operationService) Metrics(ctx context.Context, _ *nodepb.MetricsRequest)
 	if err := errors.Join(err1, err2); err != nil && ctx.Err() == nil { // alarms are wanted most now
 		s.n.incidents.Raise(alarm.Failure, message.New("node.metrics_incomplete"), err)
 	}
-	text, err := s.n.metrics.Text(metrics.Facts{Status: status, Safety: safety, Alarms: s.n.allAlarms(time.Now()), Credential: s.n.cred.Load().NotAfter()})
+	text, err := s.n.metrics.Text(metrics.Facts{
+		Status: status, Safety: safety, Alarms: s.n.allAlarms(time.Now()), Credential: s.n.cred.Load().NotAfter(),
+		LowerCentres: s.n.services.LowerCentres.Rows(time.Now()),
+	})
 	return &nodepb.MetricsReply{Text: text}, err
 }
 

@@ -45,6 +45,7 @@ import (
 	"dengbei/node/internal/trust/chain"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/version"
 	"dengbei/replication"
 	"dengbei/replication/replicationpb"
 )
@@ -206,8 +207,8 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.services.Recovery})
 	nodepb.RegisterSupervisionServer(s, matters.SupervisionServer{Service: n.services.Matters})
 	nodepb.RegisterCentresServer(s, &centres.Server{
-		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.services.Records, Matters: n.services.Matters,
-		Offsite: n.services.Offsite, Readiness: n.services.Readiness, OpenAlarms: n.allAlarms, Staffing: n.services.Superior.Staffing,
+		Centre: n.cfg.Centre, Ledger: n.ledger, Watch: n.services.LowerCentres, Records: n.services.Records, Matters: n.services.Matters,
+		Readiness: n.services.Readiness, OpenAlarms: n.allAlarms, Staffing: n.services.Superior.Staffing, Release: version.String(),
 	})
 	nodepb.RegisterSuperiorsServer(s, superior.Server{Service: n.services.Superior})
 	nodepb.RegisterAppointmentsServer(s, superior.AppointmentsServer{Service: n.services.Superior, Referrals: n.dualControl})

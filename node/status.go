@@ -88,6 +88,7 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	}
 	reply.Queues = n.services.Pipeline.Queues(time.Now())
 	reply.VotersAcknowledgedUntilMillis = n.services.Offsite.VotersAcknowledgedUntil(time.Now())
+	reply.LowerCentres = n.services.LowerCentres.Summary(time.Now())
 	for _, q := range reply.GetQueues() {
 		reply.WaitingSubmissions += uint64(q.GetWaiting())
 	}

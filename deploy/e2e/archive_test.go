@@ -59,7 +59,8 @@ func TestArchiveWithoutAShell(t *testing.T) {
 		w.reload(c, identity.Operator, "copies", wouldComeBack)
 	}
 	w.b.sees("网络根密钥也凭这些文件取回").look("recoverable")
-	w.as(province, identity.Registrar, "centres").sees("能恢复").look("recoverable-centres")
+	w.reload(province, identity.Registrar, "network", `[...document.querySelectorAll("#lower .badge")].some((b) => b.innerText.startsWith("能恢复"))`)
+	w.as(province, identity.Registrar, "network").sees("下级中心").look("recoverable-centres")
 	// One click from the overview says why a copy is no remote one.
 	w.as(city, identity.Registrar, "").click("#safety a").sees("不算异地副本").sees("相距只有 5 公里，须 50 公里以上")
 	w.readEveryPage(city)

@@ -370,7 +370,7 @@ func (s *shift) pages(*testing.T) {
 		{"operator", "settings", "登记证明"}, {"auditor", "audit?refused=1&text=Submissions/Decide", "127.0.0.1"}, {"security", "people", "clerk-zh"},
 		{"custodian", "reviews?all", "原件损毁"}, {"custodian", "restore", ""}, {"custodian", "share", ""}, {"supervisor", "submissions", closedTitle},
 		{"supervisor", "records?text=退休", s.record.number}, {"supervisor", "assessments", "本年度评估"},
-		{"supervisor", "centres", ""}, {"auditor", "dossier", ""},
+		{"supervisor", "network", ""}, {"auditor", "dossier", ""},
 	} {
 		name, _, _ := strings.Cut(p[1], "?")
 		s.as(identity.Role(p[0]), p[1]).sees(p[2]).look(name)

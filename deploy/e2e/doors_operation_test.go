@@ -138,7 +138,8 @@ func (d *doors) monitoring(t *testing.T) {
 		`dengbei_alarms{kind="escrow",severity="critical"} 2`, `dengbei_calls_total{outcome="refused",service="Operation"}`).text
 	dashboard, page := textOf(t, "../monitoring/dashboard.json"), textOf(t, "../../docs/reference/metrics.md")
 	for _, name := range regexp.MustCompile(`(dengbei|process)_\w+`).FindAllString(dashboard+page+textOf(t, "../monitoring/rules.yml"), -1) {
-		if !regexp.MustCompile(`\b` + name + `\b`).MatchString(metrics) {
+		ofSuperior := strings.HasPrefix(name, "dengbei_lower_centre_") // only a centre with members below it has these
+		if !ofSuperior && !regexp.MustCompile(`\b`+name+`\b`).MatchString(metrics) {
 			t.Errorf("there is no %s", name)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 type lowerCentre struct {
 	Code, Name      string
 	Staffing        string
+	Condition       string
 	UnitsRegistered int                           `json:"units_registered"`
 	BelowClass      int                           `json:"below_class"`
 	Copies          int                           `json:"copies"`
@@ -81,6 +82,9 @@ func (s *supervised) table(t *testing.T) {
 		if r := s.rows(t, s.city)[0]; r.DrillResult != "back" || r.CopiesWanted != 3 || r.BelowClass != 1 || r.Alarms == nil || r.Alarms.Critical == 0 {
 			return fmt.Errorf("row %+v", r)
 		}
+		if r := s.rows(t, s.city)[0]; r.Condition != "unrecoverable" {
+			return fmt.Errorf("row %+v", r)
+		}
 		return nil
 	})
 	must(t, s.CLI(t.Context(), nil, "backup", "check", "--read-data", "--config", s.county.File))
@@ -127,10 +131,6 @@ func (s *supervised) overdueCheck(t *testing.T) {
 	if _, err := step(s.county, s.check, "", 3, "notice", time.Hour); err == nil {
 		t.Error("the county extended its own term")
 	}
-	s.other.Kill(t)
-	if r := s.rows(t, s.city)[1]; r.Alarms != nil {
-		t.Errorf("a stopped centre reports %+v; want its alarms unknown", r.Alarms)
-	}
 }
 
 func (s *supervised) inBrowser(t *testing.T) {
@@ -142,9 +142,10 @@ func (s *supervised) inBrowser(t *testing.T) {
 	}
 	city, county := site(s.city), site(s.county)
 	b.lang = "en"
-	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "centres?lang=en").sees("unknown: no answer").look("centres")
+	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "network?lang=en").sees("never split").look("centres")
 	b.lang = "zh-CN"
-	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "centres?lang=zh-CN").sees("上城区").sees("该中心 1 项").sees("损毁后能否恢复").look("centres")
+	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "network?lang=zh-CN").sees("1 个下级中心").sees("逾期未整改 1 项").look("centres")
+	b.download("#download", "*.xlsx")
 	b.click("[href*='unit=330102']").until(`document.querySelector("[name=unit]").value == "330102"`)
 	b.open(county + "due").click("[href*=matters]").sees("杭州市").until(`!document.querySelector("#notice")`)
 	b.fill("#reply textarea", "已与宁波签订协议").click("[value=reply]").sees("已与宁波签订协议").look("centre-reply")

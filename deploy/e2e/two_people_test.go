@@ -211,7 +211,7 @@ func (s *smallCounty) appoint(*testing.T) {
 	s.byTwo(c, leaves)
 	s.as(c, stays, "people").until(`!document.querySelector("table").innerText.includes("安全审计员")`)
 	s.shot("people")
-	s.reload(s.city, cityStandIn, "centres", `document.querySelector("main").innerText.includes("小型档案馆")`)
+	s.reload(s.city, cityStandIn, "network", `document.querySelector("main").innerText.includes("小型档案馆")`)
 	s.shot("centres")
 }
 

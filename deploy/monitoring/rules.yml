@@ -11,6 +11,11 @@ groups:
         expr: dengbei_alarms{severity!="notice"} > 0
         for: 5m
         annotations: {summary: "节点有告警。 The node has an alarm: dengbei alarm list"}
+      - alert: DengbeiLowerCentre
+        expr: max by (instance, centre) (dengbei_lower_centre_condition{condition=~"silent|unrecoverable|critical"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "下级中心失联、不能恢复或有紧急告警。 A lower centre is silent, unrecoverable or has a critical alarm: dengbei supervision centres"}
       - alert: DengbeiCopiesUnproven
         expr: time() - dengbei_last_proven_copy_timestamp_seconds > 86400 and dengbei_last_good_backup_timestamp_seconds > 0
         for: 2d

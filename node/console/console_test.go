@@ -42,6 +42,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"outcome": "begun done failed refused review stored_result", "class": "standard important critical", "lack": "medium certificates",
 		"menu": "members", "kept": "own media set", "escrowed": "held departed uncollected uncopied outdated none unknown",
 		"recoverable": "ready unwatched at_risk partial blocked empty unknown",
+		"condition":   "silent unrecoverable critical unknown attention sound",
 		"remedy":      "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
 		"drill":       "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up suspended", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies guard notifications stand_in",

@@ -54,7 +54,7 @@ func TestEveryEntryOfTheMenuHasAPageAndAnIcon(t *testing.T) {
 func TestTheMenuIsShort(t *testing.T) {
 	check := func(most int, roles ...identity.Role) {
 		c := withRoles(roles...)
-		c.me.Features = []string{"series", "conversions", "restore", "verifications", "supervision", "assessments", "centres", "media", "volumes"}
+		c.me.Features = []string{"series", "conversions", "restore", "verifications", "supervision", "assessments", "media", "volumes"}
 		entries := c.navigation("menu.overview", nil).Entries
 		if t.Logf("%s: %d: %s", roles, len(entries), pathsOf(entries)); len(entries) > most {
 			t.Errorf("%s: %d entries; want at most %d", roles, len(entries), most)
@@ -76,7 +76,7 @@ func TestUnusedFeaturesAreOutOfSight(t *testing.T) {
 		{identity.Registrant, "unit", "", "", ""},
 		{identity.Registrant, "unit", "assessments", "unit assessments", ""},
 		{identity.Registrar, "units", "", "units reports statistics", "supervision assessments"},
-		{identity.Registrar, "units", "centres supervision", "units reports statistics supervision centres", "assessments"},
+		{identity.Registrar, "units", "supervision", "units reports statistics supervision", "assessments"},
 		{identity.Registrar, "assessments", "", "units reports statistics assessments", "supervision"},
 	} {
 		c := withRoles(tt.role)

@@ -15,6 +15,8 @@ type networkPage struct {
 	Status  *nodepb.StatusReply
 	Health  *nodepb.HealthReply // nil if nobody leads
 	Verdict verdict.Verdict
+	NoSpare bool // no voter may fail
+	Lower   []lowerCentre
 	Members []member // by code, so each city has its counties behind it
 	Holder  member   // of the network's CA
 	Manages bool     // that is this centre
@@ -22,6 +24,9 @@ type networkPage struct {
 	Actions []routine.Link
 	Map     picture.Region
 }
+
+// HasLower reports whether any member is below this centre. It does not go by the rows, which a live update lacks.
+func (p networkPage) HasLower() bool { return p.Status.GetLowerCentres() != nil }
 
 type member struct {
 	*nodepb.MemberStatus
@@ -52,7 +57,13 @@ func find[T any](all []*T, fits func(*T) bool) *T {
 func (c *console) network(v *visit) error {
 	g := c.gather(v)
 	p, all := networkPage{Status: need(g, c.Network.Status, nil), Health: g.health()}, need(g, c.Network.Members, nil)
-	p.Verdict = verdict.OfNetwork(p.Status, p.Health, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
+	if p.HasLower() && v.live == nil { // the table is too costly for each live update
+		p.Lower = lowerCentres(g)
+		p.Status = need(g, c.Network.Status, nil) // the headline counts these rows
+	}
+
+	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
+	p.Verdict, p.NoSpare = verdict.OfNetwork(p.Status, p.Health, alarms), verdict.NoSpareVoter(p.Status, p.Health, alarms)
 	p.Holder.MemberStatus = find(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetServerId() == all.GetCaHolder() })
 	if p.Manages = p.Holder.GetMember().GetCode() == c.me.GetCode(); p.Manages {
 		p.Actions = c.jobLinks(v, "", []string{"members/invite", "divisions/import"})

@@ -10,6 +10,7 @@ type overviewPage struct {
 	Status    *nodepb.StatusReply // nil for those who are not shown the state of the centre
 	Safety    verdict.Safety
 	Network   verdict.Verdict
+	NoSpare   bool // no voter may fail
 	Due       []inboxEntry
 	Checklist checklist
 }
@@ -30,7 +31,8 @@ func (c *console) overview(v *visit) error {
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
 	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: c.safety(g), Due: c.inbox(v)}
-	p.Network = verdict.OfNetwork(p.Status, g.health(), alarms)
+	health := g.health()
+	p.Network, p.NoSpare = verdict.OfNetwork(p.Status, health, alarms), verdict.NoSpareVoter(p.Status, health, alarms)
 	p.Checklist = c.checklist(g)
 	return c.show(v, "overview", p, g.err)
 }

@@ -86,6 +86,7 @@ func Pages() []Page {
 
 		page("GET /copies", "Operation/Safety", (*c).copies),
 		page("GET /network", "Network/Status", (*c).network),
+		page("GET /network/history", "Centres/History", (*c).lowerHistory),
 		form("GET /members", "Network/Members", (*c).network),
 		page("GET /drills", "Drills/List", (*c).drills),
 		page("POST /drills", "Drills/Run", (*c).runDrill),
@@ -98,7 +99,6 @@ func Pages() []Page {
 		page("GET /assessments", "Supervision/List", (*c).assessments),
 		page("GET /matters/{id}", "Supervision/Show", (*c).matter),
 		page("POST /matters", "Supervision/Add", (*c).addStep),
-		page("GET /centres", "Centres/List", (*c).lowerCentres),
 		form("GET /dossier", "Dossiers/Write", (*c).dossier),
 		page("GET /statistics", "Records/Statistics", (*c).statistics),
 

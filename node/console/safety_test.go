@@ -57,12 +57,34 @@ func TestOnlyARecoverableCentreIsGreen(t *testing.T) {
 		n.wantPage(t, "copies", []string{`data-live><section class="mood ` + mood, `id="recoverable" class="mood ` + mood,
 			`李明的账户已注销。请更换加密密钥。 <a class="button small" href="/escrow">`}, nil)
 
-		n = newFakeNode(identity.Registrar)
-		n.replies["Centres/List"] = &nodepb.ListCentresReply{Centres: []*nodepb.LowerCentre{
-			{Code: "330102", Alarms: &nodepb.AlarmCount{Recoverability: answer}}, {Code: "330105"},
-		}}
-		n.wantPage(t, "centres", []string{`<td><span class="badge ` + mood, "李明的账户已注销", `badge look">未报告`}, nil)
+		told := &nodepb.AlarmCount{Recoverability: answer}
+		n = nodeAbove(&nodepb.LowerCentreCounts{}, &nodepb.LowerCentre{Code: "330102", Alarms: told, LastAnswer: told}, &nodepb.LowerCentre{Code: "330105"})
+		n.wantPage(t, "network", []string{`<td><span class="badge ` + mood, "李明的账户已注销", `badge look">未报告`}, nil)
 	}
+}
+
+// nodeAbove is the operator's node in a healthy network, with these centres below it.
+func nodeAbove(counts *nodepb.LowerCentreCounts, rows ...*nodepb.LowerCentre) *fakeNode {
+	n := newFakeNode(identity.Operator)
+	n.replies["Network/Status"] = &nodepb.StatusReply{Quorum: true, LowerCentres: counts}
+	n.replies["Network/Health"] = &nodepb.HealthReply{FailureTolerance: 1, Members: []*nodepb.MemberHealth{{Healthy: true}, {Healthy: true}}}
+	n.replies["Operation/Alarms"] = nil
+	n.replies["Centres/List"] = &nodepb.ListCentresReply{Centres: rows}
+	return n
+}
+
+func TestTheNetworkIsHealthyOnlyWithSoundLowerCentres(t *testing.T) {
+	const healthy = "运行正常"
+	nodeAbove(&nodepb.LowerCentreCounts{Total: 1}).wantPage(t, "network", []string{healthy}, nil)
+	nodeAbove(&nodepb.LowerCentreCounts{Total: 1, Unknown: 1}).wantPage(t, "network", []string{"1 个下级中心情况不明"}, []string{healthy})
+	nodeAbove(&nodepb.LowerCentreCounts{Total: 1, Attention: 1}).wantPage(t, "network", []string{"1 个下级中心需要留意"}, []string{healthy})
+
+	silent := &nodepb.LowerCentre{
+		Code: "330102", Condition: "silent", UnitsCutOff: 7, LastContactMillis: 1e12,
+		LastAnswer: &nodepb.AlarmCount{Open: 2, Kinds: []string{"space", "later-kind"}, Recoverability: &nodepb.Recoverability{State: "ready"}},
+	}
+	nodeAbove(&nodepb.LowerCentreCounts{Total: 1, Faulty: 1}, silent).wantPage(t, "network",
+		[]string{`class="bad">1 个下级中心失联`, "7 个单位", "截至 2001-09-09", alarm.Space.What("zh-CN"), "later-kind"}, []string{healthy, `good">能恢复`})
 }
 
 // nodeWithANearCopy has its only holder next door, and no coordinates.

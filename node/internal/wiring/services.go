@@ -23,6 +23,7 @@ import (
 	"dengbei/node/internal/accession/remainder"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/accession/series"
+	"dengbei/node/internal/admin/centres"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/custody/correction"
@@ -460,6 +461,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Recovery: s.Recovery, Offline: s.Offline, Quarantined: s.Pipeline.Waiting, AlarmsReach: p.AlarmsReach,
 		Online: func() []string { return slices.DeleteFunc(p.online(), s.Witnessing.HasOtherHistory) },
 	}
+	if s.LowerCentres, err = centres.Open(s.LowerCentresConfig(p)); err != nil {
+		return err
+	}
 	s.Setup, err = setup.Open(setup.Config{
 		Shares: p.Shares, Offline: s.Offline,
 		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
@@ -523,6 +527,12 @@ func (s *Services) SuperiorConfig(p *Parts) superior.Config {
 		Shares:      func() (map[string]string, bool) { return s.Recovery.AtSuperior() },
 		FormerNames: func() []*nodepb.FormerName { return s.Reinstate.OwnFormerNames() },
 	}
+}
+
+// LowerCentresConfig returns the configuration of the watch over the centres below this one.
+func (s *Services) LowerCentresConfig(p *Parts) centres.Config {
+	c := p.Core
+	return centres.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Offsite: s.Offsite, Dial: p.DialPeer}
 }
 
 // ReachConfig returns the configuration of the service that tracks other centres' addresses.

@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/accession/leftover"
 	"dengbei/node/internal/accession/rescan"
+	"dengbei/node/internal/admin/centres"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/custody/correction"
@@ -203,6 +204,7 @@ type Services struct {
 	Corrections    *correction.Service
 	Offline        *offline.Service
 	Readiness      *readiness.Service
+	LowerCentres   *centres.Watch
 	Setup          *setup.Service
 	Dossiers       *dossier.Server
 	Features       features.Cache

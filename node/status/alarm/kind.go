@@ -70,6 +70,7 @@ const (
 	Timestamp   Kind = "time-stamp"
 	CatchUp     Kind = "catch-up"
 	Undeleted   Kind = "undeleted"
+	LowerCentre Kind = "lower-centre"
 )
 
 // Severity says how soon somebody has to act.
@@ -137,6 +138,7 @@ var kinds = map[Kind]struct {
 	Withheld:    {Warning, Node},
 	CatchUp:     {Warning, Network},
 	Undeleted:   {Warning, Records},
+	LowerCentre: {Warning, Network}, // if it were critical, a county's fault would make its city faulty at the province
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	PutBack:     {Critical, Records},
@@ -170,6 +172,14 @@ var texts = page.Builtin(locale)
 
 // What says in a language what is wrong. It names no record and no person.
 func (k Kind) What(lang string) string { return texts(lang).T(string(k.known())) }
+
+// Name is [Kind.What] for a kind that another centre reports. One of a later build stands for itself.
+func (k Kind) Name(lang string) string {
+	if k.known() != k {
+		return string(k)
+	}
+	return k.What(lang)
+}
 
 // Advice says in a language what to do.
 func (k Kind) Advice(lang string) string { return texts(lang).T(string(k.known()) + ".advice") }

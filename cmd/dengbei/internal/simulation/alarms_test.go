@@ -61,6 +61,11 @@ func (w *world) causes(c *centre) (certain, possible []alarm.Kind) {
 		possible = append(possible, alarm.Inspection) // when its yearly one is due
 	}
 
+	// The alarm follows a lower centre's fault, and its end, by up to two minutes, for which no step waits.
+	if strings.HasSuffix(c.Code, "00") {
+		possible = append(possible, alarm.LowerCentre)
+	}
+
 	meetsClass := func(counts func(*centre) bool) bool {
 		holders := filter(c.holders(), counts)
 		return len(holders) >= wantedHolders && slices.ContainsFunc(holders, (*centre).isRemote)

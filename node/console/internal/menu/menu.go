@@ -44,7 +44,7 @@ func Sections() []Section {
 		{"uses", []Tab{page("uses"), optional("restore", ""), page("openings"), optional("verifications", "Verifications/Ask")}, []string{"reader"}},
 		{"units", []Tab{
 			page("unit"), page("units"), page("reports"), page("statistics"), optional("supervision", "Registrants/Change"),
-			optional("assessments", "Registrants/Change"), optional("centres", ""),
+			optional("assessments", "Registrants/Change"),
 		}, []string{"matters", "browsers"}},
 		{"copies", []Tab{
 			page("copies"), page("agreements"), optional("media", "Carriers/List"), page("drills"), page("escrow"),

@@ -143,7 +143,7 @@ func AlarmPage(k alarm.Kind) string {
 		alarm.Stuck: "submissions", alarm.Secrecy: "submissions", alarm.Import: "imports", alarm.Classified: "imports",
 		alarm.Line: "members/connections", alarm.Quorum: "members/connections", alarm.Unreachable: "members/connections",
 		alarm.Diverged: "network", alarm.LeftOut: "network", alarm.Keys: "keys", alarm.Address: "addresses", alarm.Web: "addresses",
-		alarm.Uncertified: "members/certify-alone", alarm.Withheld: "members/withheld",
+		alarm.Uncertified: "members/certify-alone", alarm.Withheld: "members/withheld", alarm.LowerCentre: "network",
 		alarm.Deletion: "copies/guard", alarm.Purge: "copies/guard",
 		alarm.PutBack: "members/put-back", alarm.PeerPutBack: "members/lost",
 		alarm.Undelivered: "recipients", alarm.Forged: "audit", alarm.Logbook: "audit", alarm.Strangers: "audit",

@@ -26,8 +26,29 @@ func Alarms(all []*nodepb.Alarm, least alarm.Severity, subjects ...alarm.Subject
 	return n
 }
 
-// OfNetwork says whether the network can register, and who is missing.
+// OfNetwork says the graver of two things: how the network's members are, and how the centres below this one are.
 func OfNetwork(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Alarm) Verdict {
+	members, lower := ofMembers(s, h, alarms), s.GetLowerCentres()
+	allOnline := members.Key == "network.whole" || members.Key == "network.no_spare"
+
+	switch {
+	case members.Mood != "bad" && lower.GetFaulty() > 0:
+		return Verdict{"bad", "network.lower_faulty", int(lower.GetFaulty())}
+	case allOnline && lower.GetUnknown() > 0:
+		return Verdict{"look", "network.lower_unknown", int(lower.GetUnknown())}
+	case allOnline && lower.GetAttention() > 0:
+		return Verdict{"look", "network.lower_attention", int(lower.GetAttention())}
+	}
+	return members
+}
+
+// NoSpareVoter reports whether all members are online, and none of the voters may fail.
+func NoSpareVoter(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Alarm) bool {
+	return ofMembers(s, h, alarms).Key == "network.no_spare"
+}
+
+// ofMembers says whether the network can register, and who is missing.
+func ofMembers(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Alarm) Verdict {
 	ill := 0
 	for _, m := range h.GetMembers() {
 		if !m.GetHealthy() {

@@ -1,6 +1,6 @@
 // Package metrics says in Prometheus' format how a node is; docs/operations/metrics.md lists what.
 //
-// Labels take their values from the program or from the network's classes, never from a request: no caller can make more of them.
+// Labels take their values from the program or from the network's classes and members, never from a request: no caller can make more of them.
 package metrics
 
 import (
@@ -79,6 +79,8 @@ type Facts struct {
 	Safety     *nodepb.SafetyReply
 	Alarms     []alarm.Alarm
 	Credential time.Time // when the node's own ends
+
+	LowerCentres []*nodepb.LowerCentre
 }
 
 // Text returns what was counted, and the facts, in version 0.0.4 of the text format.
@@ -114,6 +116,7 @@ func (f Facts) gauges() *prometheus.Registry {
 	if f.Safety != nil {
 		f.safety(gauge)
 	}
+	f.lowerCentres(gauge)
 	return all
 }
 

@@ -453,6 +453,10 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "a warning in the log; the history starts again", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
 	}, {
+		Store: LowerCentres, Name: "last state and daily history of the [lower centres](../operations/lower-centres.md)", Kind: Local,
+		Damage:   Damage{Effect: "an alarm when it is read; the centres are asked again, and a lost day counts as not measured", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
 		Store: Lost, Name: "records found missing here", Kind: Local,
 		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "checks",

@@ -94,6 +94,7 @@ const (
 	Drilled             Store = "drilled/*.json"
 	DrillRound          Store = "drills/round.json"
 	History             Store = "history/*.json"
+	LowerCentres        Store = "lower-centres/*.json"
 	Lost                Store = "lost/"
 	RepositoryMarks     Store = "keys/repository-*.password.*"
 	Cosigned            Store = "cosigned.json"
