@@ -41,15 +41,15 @@ func TestDemoServesASignedInConsole(t *testing.T) {
 		_ = cmd.Wait() // it was interrupted
 	}()
 
-	printed, addresses, line := "", map[string]string{}, regexp.MustCompile(`(http://127\.0\.0\.1:\d+/\w+/) .* (\w+)$`)
+	printed, addresses, line := "", map[string]string{}, regexp.MustCompile(`(http://127\.0\.0\.1:\d+/\w+/)\w* .* (\w+)$`)
 	for lines := bufio.NewScanner(out); addresses["unit"] == "" && lines.Scan(); {
 		if printed += lines.Text() + "\n"; line.MatchString(lines.Text()) {
 			m := line.FindStringSubmatch(lines.Text())
 			addresses[m[2]] = m[1]
 		}
 	}
-	if len(addresses) != 6 {
-		t.Fatalf("the demo printed no address for each role and a unit:\n%s", printed)
+	if len(addresses) != 7 {
+		t.Fatalf("the demo printed no address for the province, each role and a unit:\n%s", printed)
 	}
 	if !strings.Contains(printed, "330282 慈溪市只有两名工作人员") || strings.Contains(printed, "%!") {
 		t.Errorf("the timeline does not tell of the small county in Chinese:\n%s", printed)
@@ -63,6 +63,7 @@ func TestDemoServesASignedInConsole(t *testing.T) {
 
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, tt := range []struct{ who, page, want string }{
+		{"province", "network", `(?s)1 个下级中心失联、不能恢复.*慈溪市.*不能恢复(.*good">正常){3}`},
 		{"registrar", "records", `(?s)登记员.*\d{6}-\d{4}-\d{6}-`},
 		{"registrar", "submissions?state=inspected", `民政局\d{4}年度文书档案（示例）`},
 		{"custodian", "items?text=" + url.QueryEscape("海塘加固"), `J047-WS·\d{4}·Y-0002`},

@@ -140,6 +140,9 @@ viewer: {tesseract: "", libreoffice: ""}
 log_level: info
 reserve_bytes: 0
 `, data, c.code, ports[0], ports[1], ports[2], c.place[0], c.place[1], c.code, c.code, c.code, c.code)
+	if d.opt.serve { // a centre whose alarms reach nobody is not sound
+		text += fmt.Sprintf("notifications: {rules: [{name: duty, file: %q}]}\n", filepath.Join(d.dir, c.code+"-alarms.jsonl"))
+	}
 	if d.opt.serve && c.code == servedCentre {
 		text += fmt.Sprintf("import: {folders: [%q]}\n", d.oldHoldings())
 	}

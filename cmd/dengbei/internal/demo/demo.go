@@ -323,9 +323,15 @@ func (d *demo) tell(ctx context.Context, err error) {
 
 // serve leaves the nodes running until the person has seen enough. That one ends by itself is an error.
 func (d *demo) serve(ctx context.Context) error {
+	if err := d.secureAllButOne(ctx); err != nil {
+		return fmt.Errorf("put the other centres' keys into escrow: %w", err)
+	}
 	unit, err := d.fill(ctx, d.centre(servedCentre))
 	if err != nil {
 		return fmt.Errorf("hand in the sample holdings: %w", err)
+	}
+	if err := d.tellOfLowerCentres(ctx); err != nil {
+		return fmt.Errorf("ask the province how its centres are: %w", err)
 	}
 	d.say("five centres are running; Ctrl-C ends them. Try:")
 	for _, c := range d.centres {

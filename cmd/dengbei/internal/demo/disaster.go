@@ -48,19 +48,20 @@ func (d *demo) escrow(ctx context.Context) error {
 		}
 		d.holders = append(d.holders, key.Recipient)
 	}
-	if err := d.splitKeys(ctx, d.centre(lostCentre)); err != nil {
+	if err := d.splitKeys(ctx, d.centre(lostCentre), lostCentre); err != nil {
 		return err
 	}
 	d.say("%s: its keys are in escrow, %d shares with three officers, any %d of them recover it", lostCentre, escrowShares, escrowThreshold)
 	return nil
 }
 
-func (d *demo) splitKeys(ctx context.Context, c *demoCentre) error {
-	args := []string{"escrow", "split", "--threshold", fmt.Sprint(escrowThreshold), "--shares", fmt.Sprint(escrowShares)}
+// splitKeys writes the shares into a folder below escrow/.
+func (d *demo) splitKeys(ctx context.Context, c *demoCentre, folder string, flags ...string) error {
+	args := append([]string{"escrow", "split", "--threshold", fmt.Sprint(escrowThreshold), "--shares", fmt.Sprint(escrowShares)}, flags...)
 	for _, key := range d.holders {
 		args = append(args, "--officer", key)
 	}
-	return d.byTwo(ctx, c, nil, append(args, "--out", filepath.Join(d.dir, "escrow", c.code))...)
+	return d.byTwo(ctx, c, nil, append(args, "--out", filepath.Join(d.dir, "escrow", folder))...)
 }
 
 // destroy kills the county's process and removes its directory, while others go on working.

@@ -28,9 +28,6 @@ func (d *demo) fill(ctx context.Context, c *demoCentre) (*demoRegistrant, error)
 	} else if err != nil {
 		return nil, err
 	}
-	if err := d.splitKeys(ctx, c); err != nil {
-		return nil, err
-	}
 	units := sampleUnits(c.code)
 	for _, u := range units {
 		d.input.registrants = append(d.input.registrants, u.demoRegistrant)

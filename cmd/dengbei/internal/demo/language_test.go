@@ -14,7 +14,7 @@ func TestEveryLineOfTheTimelineHasChinese(t *testing.T) {
 	verb := regexp.MustCompile(`%[-.\d]*([a-z])`)
 	sameVerb := func(a, b []string) bool { return a[1] == b[1] }
 
-	var formats []string
+	formats := []string{"silent", "unrecoverable", "critical", "unknown", "attention", "sound"} // of a lower centre
 	for _, c := range demoCentres() {
 		formats = append(formats, c.level)
 	}
