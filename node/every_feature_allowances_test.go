@@ -27,6 +27,10 @@ func volatile() []allowance {
 		{names: "MemberHealth.behind MemberHealth.healthy MemberHealth.since_millis HealthReply.healthy HealthReply.failure_tolerance"},
 		{names: "SafetyReply.lag_seconds Day.lag_seconds"},
 
+		// Samples of how the lower centres are, which are taken every minute.
+		{names: "LowerCentre.alarms LowerCentre.last_answer LowerCentre.condition LowerCentre.last_contact_millis"},
+		{names: "LowerCentre.unanswered_since_millis LowerCentre.units_cut_off StatusReply.lower_centres Centres/History"},
+
 		// When a paper was printed, and when this process first saw a condition.
 		{names: "Alarm.since_millis PurgeReport.file"}, // that paper is signed anew; PurgeReport.purge has its facts
 		{texts: regexp.MustCompile(`"as_of":"[^"]*"|套 · [0-9: -]*`)},
