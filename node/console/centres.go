@@ -52,11 +52,12 @@ func (c *console) lowerHistory(v *visit) error {
 		return err
 	}
 
-	r, err := c.Centres.History(v.ctx, &nodepb.CentreHistoryRequest{FromMillis: from, UntilMillis: until, Format: "xlsx", Lang: v.l.lang})
+	req := &nodepb.CentreHistoryRequest{FromMillis: from, UntilMillis: until, Format: v.value("file"), Lang: v.l.lang}
+	r, err := c.Centres.History(v.ctx, req)
 	if err != nil {
 		return err
 	}
-	return v.give("lower-centres-"+r.GetFirstDay()+"-"+r.GetLastDay()+".xlsx", r.GetFile())
+	return v.give("lower-centres-"+r.GetFirstDay()+"-"+r.GetLastDay()+"."+req.GetFormat(), r.GetFile())
 }
 
 func (c *console) dossier(v *visit) error {

@@ -55,6 +55,10 @@ func find[T any](all []*T, fits func(*T) bool) *T {
 }
 
 func (c *console) network(v *visit) error {
+	if v.value("file") != "" {
+		return c.lowerHistory(v)
+	}
+
 	g := c.gather(v)
 	p, all := networkPage{Status: need(g, c.Network.Status, nil), Health: g.health()}, need(g, c.Network.Members, nil)
 	if p.HasLower() && v.live == nil { // the table is too costly for each live update

@@ -86,7 +86,6 @@ func Pages() []Page {
 
 		page("GET /copies", "Operation/Safety", (*c).copies),
 		page("GET /network", "Network/Status", (*c).network),
-		page("GET /network/history", "Centres/History", (*c).lowerHistory),
 		form("GET /members", "Network/Members", (*c).network),
 		page("GET /drills", "Drills/List", (*c).drills),
 		page("POST /drills", "Drills/Run", (*c).runDrill),
