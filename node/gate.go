@@ -42,6 +42,10 @@ func (n *Node) mayConnect(serverID string) error {
 }
 
 func (n *Node) mayCall(ctx context.Context, method string) error {
+	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Centre) {
+		n.services.Cluster.NoteCall(caller.ServerID())
+	}
+
 	// Witnessing stays open, since an upgraded member shows itself there.
 	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Centre) && !strings.HasPrefix(method, "/"+nodepb.Witnessing_ServiceDesc.ServiceName+"/") {
 		if err := n.services.Programs.MayCall(caller.ServerID()); err != nil {

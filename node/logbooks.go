@@ -293,6 +293,9 @@ func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string,
 				return nil, err
 			}
 			l.Holders, l.Addresses = append(l.Holders, id), append(l.Addresses, address)
+			if m, _ := n.members.Member(id); m.GetOutgoingOnly() { // it was just resolved
+				l.OutgoingOnly = append(l.OutgoingOnly, id)
+			}
 		}
 		reply.Logbooks = append(reply.Logbooks, l)
 	}

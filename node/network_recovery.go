@@ -67,13 +67,18 @@ func (s *stopped) recoverNetwork(ctx context.Context, o RecoverOptions, connect 
 }
 
 // connect is a [replacement.ConnectFunc].
-func (s *stopped) connect(ctx context.Context, state *registry.State) replacement.Others {
+func (s *stopped) connect(ctx context.Context, state *registry.State) (_ replacement.Others, err error) {
 	known := s.members.In(state)
-	peers := rpc.NewPeers(s.cred, s.trust, s.cfg.ProxyURL(), known.Resolve)
+	if s.hub == nil { // the port is taken only once
+		if s.hub, err = replacement.MeetOutgoingOnly(ctx, s.cfg, s.trust, known.Active(), s.onClose); err != nil {
+			return nil, err
+		}
+	}
+	dialer, peers := s.connectTo(known, s.hub)
 	s.onClose(func() error { peers.Close(); return nil })
 
 	addresses := s.services.ReachConfig(s.parts())
-	addresses.Members, addresses.Peers = known, peers
+	addresses.Members, addresses.Dialer, addresses.Peers = known, dialer, peers
 	reach.New(addresses).TryPeerAddresses(ctx) // a voter that has moved is not lost
-	return replacement.Remote(peers)
+	return replacement.Remote(peers), nil
 }

@@ -159,7 +159,7 @@ func (a answers) Entries(_ context.Context, _ string, after *nodepb.EntriesReque
 func (l *left) recover(t *testing.T, o RecoverOptions, a answers) (survey *Survey, err error) {
 	t.Helper()
 	l.open(t, func(s *stopped) {
-		survey, err = s.recoverNetwork(t.Context(), o, func(context.Context, *registry.State) replacement.Others { return a })
+		survey, err = s.recoverNetwork(t.Context(), o, func(context.Context, *registry.State) (replacement.Others, error) { return a, nil })
 	})
 	return survey, err
 }

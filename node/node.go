@@ -45,6 +45,7 @@ import (
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/network/gossip"
+	"dengbei/node/internal/network/relay"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/internal/store/filestore"
@@ -83,6 +84,8 @@ type Node struct {
 	// The way to other centres, and to the registry.
 	members *cluster.Membership
 	mux     *identity.Mux
+	dialer  *relay.Dialer
+	tunnels *relay.Tunnels
 	peers   *rpc.Peers
 	dial    func(serverID string) (grpc.ClientConnInterface, error)
 	gossip  *gossip.Gossip
@@ -207,17 +210,19 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	if err != nil {
 		return err
 	}
-	n.mux = identity.NewMux(peerListener, identity.ServerTLS(n.cred, n.trust, identity.ProtoRaft, identity.ProtoGRPC), log)
+	n.mux = identity.NewMux(peerListener, identity.ServerTLS(n.cred, n.trust, identity.ProtoRaft, identity.ProtoGRPC, identity.ProtoRelay), log)
 	onClose(n.mux.Close)
 	n.mux.Allow(identity.ProtoRaft, func(p identity.Peer) error {
 		return errors.Join(n.members.MayVote(p), n.services.Declared.MayAccept(p), n.mayConnect(p.Subject.ServerID()))
 	})
+	n.mux.Allow(identity.ProtoRelay, n.mayRelay)
 	n.mux.Known(n.known)
 	n.mux.Refused(n.oversight.Credential)
 	grpcListener := n.mux.Listener(identity.ProtoGRPC)
 	if err := n.startRaft(onClose); err != nil {
 		return err
 	}
+	n.startRelay(onClose)
 	if err := n.services.OpenStores(n.parts(), onClose); err != nil {
 		return err
 	}
@@ -365,7 +370,9 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := cluster.FollowCA(n.fsm.State(), n.trust); err != nil {
 		return err
 	}
-	n.peers = rpc.NewPeers(n.cred, n.trust, n.cfg.ProxyURL(), n.members.Resolve, n.tracer.Client...)
+	n.dialer, n.peers = n.connectTo(n.members, relay.NewHub())
+	n.dialer.Leader = n.members.Leader
+	n.dialer.LacksVoters = func() bool { return n.members.Leader() == "" || n.services.Declared.AwaitsMachine() }
 	onClose(func() error { n.peers.Close(); return nil })
 	return nil
 }
@@ -394,18 +401,18 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	if n.cfg.Timing == "lan" {
 		timing = consensus.LAN()
 	}
-	dialer := &identity.Dialer{Proxy: n.cfg.ProxyURL()}
 	r, err := consensus.Start(consensus.Config{
 		Dir: datadir.Raft.Path(n.cfg), StateDir: datadir.State.Path(n.cfg), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
 		Dial: func(ctx context.Context, serverID string) (net.Conn, error) {
 			if err := errors.Join(n.services.Declared.MayDial(serverID), n.mayConnect(serverID)); err != nil {
 				return nil, err
 			}
-			address, err := n.members.Resolve(serverID)
+			raw, err := n.peers.Open(ctx, serverID)
 			if err != nil {
 				return nil, err
 			}
-			conn, err := dialer.DialTLS(ctx, address, identity.ClientTLS(n.cred, n.trust, identity.ExpectServer(serverID), identity.ProtoRaft))
+			conf := identity.ClientTLS(n.cred, n.trust, identity.ExpectServer(serverID), identity.ProtoRaft)
+			conn, err := (&identity.Dialer{}).Handshake(ctx, raw, serverID, conf)
 			if err != nil {
 				return nil, err
 			}
@@ -426,7 +433,7 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 		PaceSnapshot:    n.services.CatchUp.Pace,
 		Recovering:      n.services.CatchUp.Recovering,
 		Ask: func(ctx context.Context, serverID string) (consensus.Condition, error) {
-			return cluster.AskCondition(ctx, n.peers, serverID)
+			return cluster.AskCondition(ctx, n.peers, n.members, serverID)
 		},
 		Timing: timing,
 		Logger: n.log,
@@ -494,7 +501,7 @@ func (n *Node) startGossip(onClose func(func() error)) (err error) {
 	}
 	n.gossip, err = gossip.Start(gossip.Config{
 		Name: n.serverID, Bind: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Key: key,
-		Label: n.network.GetNetwork(), Known: n.members.Gossip, Timing: timing, Logger: n.log,
+		Label: n.network.GetNetwork(), Known: func() []gossip.Peer { return n.members.Gossip(n.serverID) }, Timing: timing, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("gossip port: %w", err)

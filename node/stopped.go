@@ -11,12 +11,14 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/relay"
 )
 
 // stopped is a node that does not run and cannot start until it is closed.
 type stopped struct {
 	*Node
 	history *consensus.Offline
+	hub     *relay.Hub // nil until a recovery asks the others
 	closers []func() error
 }
 

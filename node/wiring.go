@@ -20,6 +20,7 @@ func (n *Node) parts() *wiring.Parts {
 			Raft: n.raft, Ledger: n.ledger, Docs: n.docs, Dial: n.dial,
 		},
 		Network: n.network, CA: n.ca, Cred: n.cred, Trust: n.trust, Members: n.members, Mux: n.mux, Peers: n.peers, Gossip: n.gossip,
+		Dialer: n.dialer, Tunnels: n.tunnels,
 		Accounts: n.accounts, Reviews: n.reviews, Losses: n.losses, Quarantine: n.quarantine,
 		Logbook: n.logbook, Oversight: n.oversight, Rollback: n.rollback, Shares: n.shares,
 

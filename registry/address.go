@@ -12,22 +12,41 @@ import (
 // addressLevel is the level from which a member's addresses can change.
 const addressLevel = 5
 
+// outgoingLevel is the level from which a member may accept no connection. An earlier release could neither reach it nor relay for it.
+const outgoingLevel = 9
+
+func usesOutgoingOnly(c *registrypb.Command) bool {
+	return c.GetChangeAddress().GetOutgoingOnly() || c.GetEnrolMember().GetMember().GetOutgoingOnly() ||
+		c.GetFoundNetwork().GetFounder().GetOutgoingOnly() || c.GetRecoverNetwork().GetMember().GetOutgoingOnly()
+}
+
+// appendOutgoingOnly leaves the statements about other members as they have always been.
+func appendOutgoingOnly(b []byte, outgoingOnly bool) []byte {
+	if !outgoingOnly {
+		return b
+	}
+	return appendLine(b, "connections", "outgoing")
+}
+
 // AddressStatement is the member statement, with the order "address", by which a centre's own authority changes its addresses:
 //
 //	generation <number>
 //	peer <host:port>
 //	gossip <host:port>
 //	web <host:port>
+//	connections outgoing (only of a member that accepts none)
 func AddressStatement(origin string, c *registrypb.ChangeAddress) []byte {
 	b := memberStatement(origin, ServerID(c.GetCode(), c.GetSerial()), "address")
 	b = appendLine(b, "generation", strconv.FormatUint(c.GetGeneration(), 10))
 	b = appendLine(b, "peer", c.GetPeerAddress())
-	return appendLine(appendLine(b, "gossip", c.GetGossipAddress()), "web", c.GetWebAddress())
+	b = appendLine(appendLine(b, "gossip", c.GetGossipAddress()), "web", c.GetWebAddress())
+	return appendOutgoingOnly(b, c.GetOutgoingOnly())
 }
 
 // HasAddresses reports whether a member has the addresses of a change.
 func HasAddresses(m *registrypb.Member, c *registrypb.ChangeAddress) bool {
-	return m.GetPeerAddress() == c.GetPeerAddress() && m.GetGossipAddress() == c.GetGossipAddress() && m.GetWebAddress() == c.GetWebAddress()
+	return m.GetPeerAddress() == c.GetPeerAddress() && m.GetGossipAddress() == c.GetGossipAddress() && m.GetWebAddress() == c.GetWebAddress() &&
+		m.GetOutgoingOnly() == c.GetOutgoingOnly()
 }
 
 func (t *tx) changeAddress(c *registrypb.ChangeAddress) Result {
@@ -39,12 +58,14 @@ func (t *tx) changeAddress(c *registrypb.ChangeAddress) Result {
 		return Result{Existing: true, Member: MemberID(m)}
 	case c.GetGeneration() != m.GetAddressGeneration()+1 || c.GetPeerAddress() == "":
 		return refuse(RejectMalformed, "address %d of %s, which has address %d", c.GetGeneration(), MemberID(m), m.GetAddressGeneration())
+	case c.GetOutgoingOnly() && m.GetVoter():
+		return refuse(RejectMalformed, "%s votes, and must accept connections", MemberID(m))
 	case tlog.VerifyStatement(m.GetAuthorityVkey(), AddressStatement(t.net.GetOrigin(), c), c.GetSignature()) != nil:
 		return refuse(RejectSignature, "address of %s", MemberID(m))
 	}
 	return t.changeMember(m, func(m *registrypb.Member) {
 		m.PeerAddress, m.GossipAddress, m.WebAddress = c.GetPeerAddress(), c.GetGossipAddress(), c.GetWebAddress()
-		m.AddressGeneration = c.GetGeneration()
+		m.AddressGeneration, m.OutgoingOnly = c.GetGeneration(), c.GetOutgoingOnly()
 	})
 }
 

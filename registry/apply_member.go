@@ -49,6 +49,9 @@ func (t *tx) foundNetwork(c *registrypb.FoundNetwork) Result {
 // validMember checks what the state relies on. No policy can be made of keys with other names than these: a key would stand in it
 // twice, or a cosigner pass for another one.
 func validMember(origin string, m *registrypb.Member) bool {
+	if m.GetVoter() && m.GetOutgoingOnly() {
+		return false
+	}
 	return validCode(m.GetCode()) && len(m.GetCredentialSha256()) == sha256.Size && len(m.GetReceiptKey()) == keyBytes &&
 		tlog.CheckAuthorityKey(m.GetAuthorityVkey(), origin, m.GetCode()) == nil && tlog.CheckCosignerKey(m.GetCosignerVkey(), origin, m.GetCode()) == nil
 }

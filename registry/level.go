@@ -33,6 +33,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesClockLevel(c) {
 		return clockLevel
 	}
+	if usesOutgoingOnly(c) {
+		return outgoingLevel
+	}
 	if usesLinks(c) || usesRemainders(c) {
 		return linkLevel
 	}

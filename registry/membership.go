@@ -71,6 +71,8 @@ func (t *tx) changeVote(c *registrypb.ChangeVote) Result {
 		return Result{Existing: true, Member: MemberID(m)}
 	case c.GetVoter() == (len(c.GetSealedLogKey()) == 0):
 		return refuse(RejectMalformed, "vote of %s: the key of the log comes with it, and only then", MemberID(m))
+	case m.GetOutgoingOnly():
+		return refuse(RejectMalformed, "vote of %s, which accepts no connection", MemberID(m))
 	case hasCA(t.net, m):
 		return refuse(RejectCAHolder, "demotion of %s", MemberID(m))
 	case !t.ordered(c.GetBy(), VoteStatement(t.net.GetOrigin(), m, c.GetSealedLogKey()), c.GetSignature()):

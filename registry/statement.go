@@ -112,6 +112,7 @@ func InvitationStatement(origin string, c *registrypb.InviteMember) []byte {
 //	array <text>
 //	administrator <text>
 //	level <of its build>
+//	connections outgoing (only of a member that accepts none)
 func EnrolmentStatement(origin string, c *registrypb.EnrolMember) []byte {
 	b := appendLine([]byte("dengbei/enrolment/v1\n"), "network", origin)
 	return appendMember(appendLine(b, "token", hex.EncodeToString(c.GetTokenSha256())), c.GetMember())
@@ -129,7 +130,7 @@ func appendMember(b []byte, m *registrypb.Member) []byte {
 	} {
 		b = appendLine(b, line[0], line[1])
 	}
-	return b
+	return appendOutgoingOnly(b, m.GetOutgoingOnly())
 }
 
 // RecoveryStatement is what the network's CA signs (ECDSA with SHA-256) to let the network go on after most voters were lost:

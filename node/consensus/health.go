@@ -69,6 +69,21 @@ func (r *Raft) Health() (*Health, error) {
 	return r.overseer.health()
 }
 
+// Silent returns the members that did not answer this leader lately. They are not known on another node, nor before its first look.
+func (r *Raft) Silent() (ids []string, known bool) {
+	if r.overseer == nil || !r.IsLeader() {
+		return nil, false
+	}
+
+	o := r.overseer
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.silent, !o.since.IsZero()
+}
+
+// Patience is how long a member may be silent before it counts as away.
+func (r *Raft) Patience() time.Duration { return 3 * r.cfg.Timing.Heartbeat }
+
 // overseer asks the members how they are while this node leads. It only watches: who is a member, and who votes, is decided elsewhere.
 type overseer struct {
 	r   *Raft
@@ -77,6 +92,7 @@ type overseer struct {
 	mu      sync.Mutex // guards the rest, held for an instant
 	since   time.Time  // of the first look in this leadership; zero while another one leads
 	members map[string]*watched
+	silent  []string // replaced with each look
 }
 
 // watched is one member as it was at the last look.
@@ -88,7 +104,7 @@ type watched struct {
 }
 
 // patience is how long a healthy member may be silent, and how long it is healthy before it is stable.
-func (o *overseer) patience() time.Duration { return 3 * o.r.cfg.Timing.Heartbeat }
+func (o *overseer) patience() time.Duration { return o.r.Patience() }
 
 func (o *overseer) begin() {
 	select {
@@ -151,7 +167,7 @@ func (o *overseer) look() {
 	if o.since.IsZero() {
 		o.since = now
 	}
-	o.members = make(map[string]*watched, len(servers))
+	o.members, o.silent = make(map[string]*watched, len(servers)), nil
 	for i, s := range servers {
 		m, known := before[s.ID]
 		if !known {
@@ -159,6 +175,9 @@ func (o *overseer) look() {
 		}
 		if answers[i] != nil {
 			m.Condition, m.answered = *answers[i], now
+		}
+		if now.Sub(m.answered) > o.patience() {
+			o.silent = append(o.silent, s.ID)
 		}
 		contact := m.contact(now)
 		healthy := m.Fault == "" && contact >= 0 && contact <= o.patience() && m.LastTerm == own.LastTerm && m.LastIndex+maxBehind >= own.LastIndex

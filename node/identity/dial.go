@@ -105,6 +105,11 @@ func (d *Dialer) DialTLS(ctx context.Context, address string, config *tls.Config
 	if err != nil {
 		return nil, err
 	}
+	return d.Handshake(ctx, raw, address, config)
+}
+
+// Handshake is [Dialer.DialTLS] on a connection that is open. It closes that if it fails.
+func (d *Dialer) Handshake(ctx context.Context, raw net.Conn, address string, config *tls.Config) (*tls.Conn, error) {
 	hctx, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
 	conn := tls.Client(raw, config)

@@ -311,20 +311,26 @@ func (m *Mux) accept() {
 			}
 		}
 		delay = 0
-		raw := m.lobby.Enter(conn)
-		if !m.begin(raw) {
-			_ = raw.Close()
-			continue
-		}
-		m.wg.Go(func() {
-			defer m.end(raw)
-			if err := m.handshake(raw); err != nil {
-				_ = raw.Close()
-				m.logger.Debug("peer connection refused", "peer", raw.RemoteAddr().String(), "err", err)
-				m.tell(raw.RemoteAddr(), err)
-			}
-		})
+		m.Take(conn, false)
 	}
+}
+
+// Take serves a connection that has come by another way than the listener. With membersOnly it is closed unless a known centre calls.
+func (m *Mux) Take(conn net.Conn, membersOnly bool) {
+	raw := m.lobby.Enter(conn)
+	if !m.begin(raw) {
+		_ = raw.Close()
+		return
+	}
+	go func() {
+		defer m.wg.Done()
+		defer m.end(raw)
+		if err := m.handshake(raw, membersOnly); err != nil {
+			_ = raw.Close()
+			m.logger.Debug("peer connection refused", "peer", raw.RemoteAddr().String(), "err", err)
+			m.tell(raw.RemoteAddr(), err)
+		}
+	}()
 }
 
 func (m *Mux) begin(raw net.Conn) bool {
@@ -334,6 +340,7 @@ func (m *Mux) begin(raw net.Conn) bool {
 		return false
 	}
 	m.raw[raw] = struct{}{}
+	m.wg.Add(1) // under the lock, so that Close waits for it
 	return true
 }
 
@@ -343,7 +350,7 @@ func (m *Mux) end(raw net.Conn) {
 	delete(m.raw, raw)
 }
 
-func (m *Mux) handshake(raw *Seat) error {
+func (m *Mux) handshake(raw *Seat, membersOnly bool) error {
 	ctx, cancel := context.WithTimeout(m.ctx, HandshakeTimeout)
 	defer cancel()
 	tc := tls.Server(&batch{Conn: raw}, m.config)
@@ -357,6 +364,9 @@ func (m *Mux) handshake(raw *Seat) error {
 	}
 	c := &Conn{Conn: tc, Peer: peer, proto: cs.NegotiatedProtocol, seat: raw, mux: m}
 	known := m.knows(peer)
+	if isMember := known && peer.Subject.Has(Centre); membersOnly && !isMember {
+		return errors.New("only members may call this way")
+	}
 	c.left.Store(math.MaxInt64)
 
 	m.mu.Lock()

@@ -11,8 +11,9 @@ import (
 
 // The protocols of the peer port, as negotiated by ALPN.
 const (
-	ProtoRaft = "dengbei-raft/1"
-	ProtoGRPC = "h2"
+	ProtoRaft  = "dengbei-raft/1"
+	ProtoGRPC  = "h2"
+	ProtoRelay = "dengbei-relay/1"
 )
 
 // Peer is who is at the other end of a connection that [ServerTLS] accepted.

@@ -237,14 +237,16 @@ func (x *ReachabilityReply) GetPeers() []*PeerReachability {
 }
 
 type PeerReachability struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Outgoing      *Connection            `protobuf:"bytes,1,opt,name=outgoing,proto3" json:"outgoing,omitempty"`        // from this node
-	Incoming      *Connection            `protobuf:"bytes,2,opt,name=incoming,proto3" json:"incoming,omitempty"`        // to this node; untested if the peer cannot be asked
-	Failed        []*Connection          `protobuf:"bytes,3,rep,name=failed,proto3" json:"failed,omitempty"`            // from the peer to other members
-	Gossip        bool                   `protobuf:"varint,4,opt,name=gossip,proto3" json:"gossip,omitempty"`           // it is alive in gossip
-	Provisional   bool                   `protobuf:"varint,5,opt,name=provisional,proto3" json:"provisional,omitempty"` // the registry has another address for it
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Outgoing        *Connection            `protobuf:"bytes,1,opt,name=outgoing,proto3" json:"outgoing,omitempty"`                                       // from this node
+	Incoming        *Connection            `protobuf:"bytes,2,opt,name=incoming,proto3" json:"incoming,omitempty"`                                       // to this node; untested if the peer cannot be asked
+	Failed          []*Connection          `protobuf:"bytes,3,rep,name=failed,proto3" json:"failed,omitempty"`                                           // from the peer to other members
+	Gossip          bool                   `protobuf:"varint,4,opt,name=gossip,proto3" json:"gossip,omitempty"`                                          // it is alive in gossip
+	Provisional     bool                   `protobuf:"varint,5,opt,name=provisional,proto3" json:"provisional,omitempty"`                                // the registry has another address for it
+	OutgoingRelayed bool                   `protobuf:"varint,6,opt,name=outgoing_relayed,json=outgoingRelayed,proto3" json:"outgoing_relayed,omitempty"` // the peer accepts no connection, and is reached through a voter
+	IncomingRelayed bool                   `protobuf:"varint,7,opt,name=incoming_relayed,json=incomingRelayed,proto3" json:"incoming_relayed,omitempty"` // the same of this node
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *PeerReachability) Reset() {
@@ -308,6 +310,20 @@ func (x *PeerReachability) GetGossip() bool {
 func (x *PeerReachability) GetProvisional() bool {
 	if x != nil {
 		return x.Provisional
+	}
+	return false
+}
+
+func (x *PeerReachability) GetOutgoingRelayed() bool {
+	if x != nil {
+		return x.OutgoingRelayed
+	}
+	return false
+}
+
+func (x *PeerReachability) GetIncomingRelayed() bool {
+	if x != nil {
+		return x.IncomingRelayed
 	}
 	return false
 }
@@ -601,11 +617,12 @@ func (x *CallBackRequest) GetListVoters() bool {
 }
 
 type CallBackReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Connection    *Connection            `protobuf:"bytes,1,opt,name=connection,proto3" json:"connection,omitempty"`
-	Voters        []*Connection          `protobuf:"bytes,2,rep,name=voters,proto3" json:"voters,omitempty"` // the other voters that this node reaches
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Connection        *Connection            `protobuf:"bytes,1,opt,name=connection,proto3" json:"connection,omitempty"`
+	Voters            []*Connection          `protobuf:"bytes,2,rep,name=voters,proto3" json:"voters,omitempty"`                                                     // the other voters that this node reaches
+	MayBeOutgoingOnly bool                   `protobuf:"varint,3,opt,name=may_be_outgoing_only,json=mayBeOutgoingOnly,proto3" json:"may_be_outgoing_only,omitempty"` // the invitation is for a member without a vote, and every centre's release can relay
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CallBackReply) Reset() {
@@ -650,6 +667,13 @@ func (x *CallBackReply) GetVoters() []*Connection {
 		return x.Voters
 	}
 	return nil
+}
+
+func (x *CallBackReply) GetMayBeOutgoingOnly() bool {
+	if x != nil {
+		return x.MayBeOutgoingOnly
+	}
+	return false
 }
 
 type ShowEndpointsRequest struct {
@@ -1129,13 +1153,15 @@ const file_node_nodepb_address_proto_rawDesc = "" +
 	"\x17ShowReachabilityRequest\x12\x1b\n" +
 	"\tall_pairs\x18\x01 \x01(\bR\ballPairs\"L\n" +
 	"\x11ReachabilityReply\x127\n" +
-	"\x05peers\x18\x01 \x03(\v2!.dengbei.node.v1.PeerReachabilityR\x05peers\"\xf3\x01\n" +
+	"\x05peers\x18\x01 \x03(\v2!.dengbei.node.v1.PeerReachabilityR\x05peers\"\xc9\x02\n" +
 	"\x10PeerReachability\x127\n" +
 	"\boutgoing\x18\x01 \x01(\v2\x1b.dengbei.node.v1.ConnectionR\boutgoing\x127\n" +
 	"\bincoming\x18\x02 \x01(\v2\x1b.dengbei.node.v1.ConnectionR\bincoming\x123\n" +
 	"\x06failed\x18\x03 \x03(\v2\x1b.dengbei.node.v1.ConnectionR\x06failed\x12\x16\n" +
 	"\x06gossip\x18\x04 \x01(\bR\x06gossip\x12 \n" +
-	"\vprovisional\x18\x05 \x01(\bR\vprovisional\"\r\n" +
+	"\vprovisional\x18\x05 \x01(\bR\vprovisional\x12)\n" +
+	"\x10outgoing_relayed\x18\x06 \x01(\bR\x0foutgoingRelayed\x12)\n" +
+	"\x10incoming_relayed\x18\a \x01(\bR\x0fincomingRelayed\"\r\n" +
 	"\vPingRequest\"'\n" +
 	"\tPingReply\x12\x1a\n" +
 	"\binstance\x18\x01 \x01(\tR\binstance\" \n" +
@@ -1152,12 +1178,13 @@ const file_node_nodepb_address_proto_rawDesc = "" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12\x14\n" +
 	"\x05nonce\x18\x03 \x01(\tR\x05nonce\x12\x1f\n" +
 	"\vlist_voters\x18\x04 \x01(\bR\n" +
-	"listVoters\"\x81\x01\n" +
+	"listVoters\"\xb2\x01\n" +
 	"\rCallBackReply\x12;\n" +
 	"\n" +
 	"connection\x18\x01 \x01(\v2\x1b.dengbei.node.v1.ConnectionR\n" +
 	"connection\x123\n" +
-	"\x06voters\x18\x02 \x03(\v2\x1b.dengbei.node.v1.ConnectionR\x06voters\"\x16\n" +
+	"\x06voters\x18\x02 \x03(\v2\x1b.dengbei.node.v1.ConnectionR\x06voters\x12/\n" +
+	"\x14may_be_outgoing_only\x18\x03 \x01(\bR\x11mayBeOutgoingOnly\"\x16\n" +
 	"\x14ShowEndpointsRequest\"\xda\x02\n" +
 	"\x10EndpointSettings\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\tR\brevision\x12\x1a\n" +

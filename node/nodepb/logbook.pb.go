@@ -237,12 +237,13 @@ func (x *UnrequestedRestore) GetAtMillis() int64 {
 // Logbook is what one node knows of a logbook.
 type Logbook struct {
 	state         protoimpl.MessageState    `protogen:"open.v1"`
-	ServerId      string                    `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"` // of the node that writes it
-	Entries       uint64                    `protobuf:"varint,2,opt,name=entries,proto3" json:"entries,omitempty"`                  // that are here; 0 = none
-	Head          *registrypb.LogbookHead   `protobuf:"bytes,3,opt,name=head,proto3" json:"head,omitempty"`                         // newest that is registered; none yet = not set
-	Published     []*registrypb.LogbookHead `protobuf:"bytes,4,rep,name=published,proto3" json:"published,omitempty"`               // those that are in the public log, one a day, oldest first
-	Holders       []string                  `protobuf:"bytes,5,rep,name=holders,proto3" json:"holders,omitempty"`                   // server IDs of the centres that keep a copy
-	Addresses     []string                  `protobuf:"bytes,6,rep,name=addresses,proto3" json:"addresses,omitempty"`               // their peer ports, in the same order
+	ServerId      string                    `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`             // of the node that writes it
+	Entries       uint64                    `protobuf:"varint,2,opt,name=entries,proto3" json:"entries,omitempty"`                              // that are here; 0 = none
+	Head          *registrypb.LogbookHead   `protobuf:"bytes,3,opt,name=head,proto3" json:"head,omitempty"`                                     // newest that is registered; none yet = not set
+	Published     []*registrypb.LogbookHead `protobuf:"bytes,4,rep,name=published,proto3" json:"published,omitempty"`                           // those that are in the public log, one a day, oldest first
+	Holders       []string                  `protobuf:"bytes,5,rep,name=holders,proto3" json:"holders,omitempty"`                               // server IDs of the centres that keep a copy
+	Addresses     []string                  `protobuf:"bytes,6,rep,name=addresses,proto3" json:"addresses,omitempty"`                           // their peer ports, in the same order
+	OutgoingOnly  []string                  `protobuf:"bytes,7,rep,name=outgoing_only,json=outgoingOnly,proto3" json:"outgoing_only,omitempty"` // those of the holders that accept no connection
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -315,6 +316,13 @@ func (x *Logbook) GetHolders() []string {
 func (x *Logbook) GetAddresses() []string {
 	if x != nil {
 		return x.Addresses
+	}
+	return nil
+}
+
+func (x *Logbook) GetOutgoingOnly() []string {
+	if x != nil {
+		return x.OutgoingOnly
 	}
 	return nil
 }
@@ -449,14 +457,15 @@ const file_node_nodepb_logbook_proto_rawDesc = "" +
 	"incomplete\"A\n" +
 	"\x12UnrequestedRestore\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x1b\n" +
-	"\tat_millis\x18\x02 \x01(\x03R\batMillis\"\xee\x01\n" +
+	"\tat_millis\x18\x02 \x01(\x03R\batMillis\"\x93\x02\n" +
 	"\aLogbook\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x124\n" +
 	"\x04head\x18\x03 \x01(\v2 .dengbei.registry.v1.LogbookHeadR\x04head\x12>\n" +
 	"\tpublished\x18\x04 \x03(\v2 .dengbei.registry.v1.LogbookHeadR\tpublished\x12\x18\n" +
 	"\aholders\x18\x05 \x03(\tR\aholders\x12\x1c\n" +
-	"\taddresses\x18\x06 \x03(\tR\taddresses\"~\n" +
+	"\taddresses\x18\x06 \x03(\tR\taddresses\x12#\n" +
+	"\routgoing_only\x18\a \x03(\tR\foutgoingOnly\"~\n" +
 	"\x12ReadLogbookRequest\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12!\n" +

@@ -46,6 +46,10 @@ type Target struct {
 	// a machine that runs both the node and its gateway.
 	HeaderFrom []netip.Prefix
 
+	// Through, if set, is the server ID of a member that accepts no connection. The node at Address, which must be of the caller's own
+	// centre, passes the connection on to it.
+	Through string
+
 	// Expect decides whether the one who answered is the one meant. Nil takes any centre of the credential's network.
 	Expect func(identity.Subject) error
 }
@@ -163,7 +167,11 @@ func Dial(ctx context.Context, t Target) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dial node %s: %w", t.Address, err)
 	}
-	c, err := dial(t, strings.TrimSpace(string(secret)), conf, grpc.WithPerRPCCredentials(home(subject.Code)))
+	options := []grpc.DialOption{grpc.WithPerRPCCredentials(home(subject.Code))}
+	if t.Through != "" {
+		options = append(options, grpc.WithContextDialer(t.connectThrough))
+	}
+	c, err := dial(t, strings.TrimSpace(string(secret)), conf, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -185,13 +193,29 @@ func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
 	return c, nil
 }
 
+func (t Target) connectThrough(ctx context.Context, address string) (net.Conn, error) {
+	t.Expect = identity.ExpectCentre // the caller's is about the member
+	conf, _, err := t.tls()
+	if err != nil {
+		return nil, err
+	}
+	conf.NextProtos = []string{identity.ProtoRelay}
+
+	raw, err := t.connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	conn := tls.Client(raw, conf)
+	return conn, identity.RelayRequest{Verb: identity.RelayForward, Object: t.Through}.Send(ctx, conn)
+}
+
 func dial(t Target, secret string, conf *tls.Config, opts ...grpc.DialOption) (*Client, error) {
-	return newClient(t.Address, secret, append(opts,
+	return newClient(t.Address, secret, append([]grpc.DialOption{
 		grpc.WithContextDialer(t.connect), // so only the configured proxy counts, not the environment's
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
 		grpc.WithReadBufferSize(0), // TLS has one
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}), // else a dead line is noticed after a quarter of an hour
-	)...)
+	}, opts...)...)
 }
 
 func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error) {

@@ -25,7 +25,7 @@ import (
 type Peers struct {
 	cred    *identity.Current
 	trust   *identity.Trust
-	proxy   string
+	open    func(ctx context.Context, serverID string, bulk bool) (net.Conn, error)
 	resolve func(serverID string) (address string, err error)
 	options []grpc.DialOption
 
@@ -48,8 +48,25 @@ type peerConn struct {
 
 // NewPeers returns an empty pool. resolve gives the enrolled address of an active member.
 func NewPeers(cred *identity.Current, trust *identity.Trust, proxy string, resolve func(string) (string, error), options ...grpc.DialOption) *Peers {
-	return &Peers{cred: cred, trust: trust, proxy: proxy, resolve: resolve, options: options,
+	direct := func(ctx context.Context, serverID string, _ bool) (net.Conn, error) {
+		address, err := resolve(serverID)
+		if err != nil {
+			return nil, err
+		}
+		return (&identity.Dialer{Proxy: proxy}).DialContext(ctx, address)
+	}
+	return &Peers{cred: cred, trust: trust, open: direct, resolve: resolve, options: options,
 		conns: map[peerKey]peerConn{}, old: map[*grpc.ClientConn]time.Time{}}
+}
+
+// DialWith has open make the plain connections, which need not lead to the member's address. Call it before first use.
+func (p *Peers) DialWith(open func(ctx context.Context, serverID string, bulk bool) (net.Conn, error)) {
+	p.open = open
+}
+
+// Open returns a new plain connection to a member.
+func (p *Peers) Open(ctx context.Context, serverID string) (net.Conn, error) {
+	return p.open(ctx, serverID, false)
 }
 
 // Conn returns the connection to the centre enrolled as serverID; the one who answers must show that very ID. A member
@@ -81,7 +98,7 @@ func (p *Peers) conn(serverID string, bulk bool) (*grpc.ClientConn, error) {
 		delete(p.conns, key)
 	}
 	shown := new(atomic.Pointer[tls.ConnectionState])
-	conn, err := p.dial(address, serverID, shown.Store)
+	conn, err := p.dial(address, key, shown.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +106,8 @@ func (p *Peers) conn(serverID string, bulk bool) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-func (p *Peers) dial(address, serverID string, shown func(*tls.ConnectionState)) (*grpc.ClientConn, error) {
-	conf := identity.ClientTLS(p.cred, p.trust, identity.ExpectServer(serverID), identity.ProtoGRPC)
+func (p *Peers) dial(address string, key peerKey, shown func(*tls.ConnectionState)) (*grpc.ClientConn, error) {
+	conf := identity.ClientTLS(p.cred, p.trust, identity.ExpectServer(key.serverID), identity.ProtoGRPC)
 	verify := conf.VerifyConnection
 	conf.VerifyConnection = func(cs tls.ConnectionState) error {
 		err := verify(cs)
@@ -101,7 +118,7 @@ func (p *Peers) dial(address, serverID string, shown func(*tls.ConnectionState))
 	}
 	opts := []grpc.DialOption{
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
-		grpc.WithNoProxy(),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return p.open(ctx, key.serverID, key.bulk) }),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes), grpc.MaxCallSendMsgSize(MaxMessageBytes)),
 		grpc.WithUnaryInterceptor(unaryErrors),
 		grpc.WithStreamInterceptor(streamErrors),
@@ -116,14 +133,9 @@ func (p *Peers) dial(address, serverID string, shown func(*tls.ConnectionState))
 			MinConnectTimeout: 5 * time.Second,
 		}),
 	}
-	if p.proxy != "" {
-		opts = append(opts, grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-			return (&identity.Dialer{Proxy: p.proxy}).DialContext(ctx, addr)
-		}))
-	}
 	conn, err := grpc.NewClient("passthrough:///"+address, append(opts, p.options...)...)
 	if err != nil {
-		return nil, fmt.Errorf("reach centre %s at %s: %w", serverID, address, err)
+		return nil, fmt.Errorf("reach centre %s at %s: %w", key.serverID, address, err)
 	}
 	return conn, nil
 }
@@ -225,4 +237,10 @@ func (p *Peers) Close() {
 // [identity.EnrolTLS]. Only the enrolment service answers it.
 func DialEnrolment(address, proxy string, conf *tls.Config) (*Client, error) {
 	return dial(Target{Address: address, Proxy: proxy}, "", conf)
+}
+
+// DialOver is [DialEnrolment] over the plain connections that open makes.
+func DialOver(open func(context.Context) (net.Conn, error), conf *tls.Config) (*Client, error) {
+	over := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return open(ctx) })
+	return dial(Target{Address: "member"}, "", conf, over)
 }

@@ -1630,6 +1630,7 @@ type Member struct {
 	CredentialGeneration uint64                 `protobuf:"varint,70,opt,name=credential_generation,json=credentialGeneration,proto3" json:"credential_generation,omitempty"`         // how many keys its credential had before the present one; assigned by Apply
 	NextCredentialSha256 []byte                 `protobuf:"bytes,71,opt,name=next_credential_sha256,json=nextCredentialSha256,proto3" json:"next_credential_sha256,omitempty"`        // of a key that is about to take the place of that; assigned by Apply
 	AddressGeneration    uint64                 `protobuf:"varint,72,opt,name=address_generation,json=addressGeneration,proto3" json:"address_generation,omitempty"`                  // how often its addresses have changed; assigned by Apply
+	OutgoingOnly         bool                   `protobuf:"varint,73,opt,name=outgoing_only,json=outgoingOnly,proto3" json:"outgoing_only,omitempty"`                                 // it accepts no connection, and is reached through its tunnels to the voters; never of a voter
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1874,6 +1875,13 @@ func (x *Member) GetAddressGeneration() uint64 {
 	return 0
 }
 
+func (x *Member) GetOutgoingOnly() bool {
+	if x != nil {
+		return x.OutgoingOnly
+	}
+	return false
+}
+
 // ChangeAddress replaces the three addresses of a member.
 type ChangeAddress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1883,7 +1891,8 @@ type ChangeAddress struct {
 	PeerAddress   string                 `protobuf:"bytes,4,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	GossipAddress string                 `protobuf:"bytes,5,opt,name=gossip_address,json=gossipAddress,proto3" json:"gossip_address,omitempty"`
 	WebAddress    string                 `protobuf:"bytes,6,opt,name=web_address,json=webAddress,proto3" json:"web_address,omitempty"`
-	Signature     string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"` // of the centre's authority, over the address statement
+	Signature     string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"`                            // of the centre's authority, over the address statement
+	OutgoingOnly  bool                   `protobuf:"varint,8,opt,name=outgoing_only,json=outgoingOnly,proto3" json:"outgoing_only,omitempty"` // as in Member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1965,6 +1974,13 @@ func (x *ChangeAddress) GetSignature() string {
 		return x.Signature
 	}
 	return ""
+}
+
+func (x *ChangeAddress) GetOutgoingOnly() bool {
+	if x != nil {
+		return x.OutgoingOnly
+	}
+	return false
 }
 
 type FailureDomain struct {
@@ -7966,7 +7982,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06quorum\x18\x05 \x01(\rR\x06quorum\x125\n" +
 	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\x12;\n" +
 	"\tdivisions\x18\a \x03(\v2\x1d.dengbei.registry.v1.DivisionR\tdivisions\x121\n" +
-	"\x14countersign_disposal\x18\b \x01(\bR\x13countersignDisposal\"\xc9\t\n" +
+	"\x14countersign_disposal\x18\b \x01(\bR\x13countersignDisposal\"\xee\t\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
@@ -8002,7 +8018,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x16keys_retired_at_millis\x18+ \x01(\x03R\x13keysRetiredAtMillis\x123\n" +
 	"\x15credential_generation\x18F \x01(\x04R\x14credentialGeneration\x124\n" +
 	"\x16next_credential_sha256\x18G \x01(\fR\x14nextCredentialSha256\x12-\n" +
-	"\x12address_generation\x18H \x01(\x04R\x11addressGeneration\"\xe4\x01\n" +
+	"\x12address_generation\x18H \x01(\x04R\x11addressGeneration\x12#\n" +
+	"\routgoing_only\x18I \x01(\bR\foutgoingOnly\"\x89\x02\n" +
 	"\rChangeAddress\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1e\n" +
@@ -8013,7 +8030,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0egossip_address\x18\x05 \x01(\tR\rgossipAddress\x12\x1f\n" +
 	"\vweb_address\x18\x06 \x01(\tR\n" +
 	"webAddress\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\"u\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\x12#\n" +
+	"\routgoing_only\x18\b \x01(\bR\foutgoingOnly\"u\n" +
 	"\rFailureDomain\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x14\n" +
 	"\x05power\x18\x02 \x01(\tR\x05power\x12\x14\n" +

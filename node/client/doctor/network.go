@@ -117,6 +117,10 @@ func (e *examination) peers(ctx context.Context, members []*nodepb.MemberStatus)
 	var all sync.WaitGroup
 	for i, m := range members {
 		t := rpc.Target{Address: m.GetMember().GetPeerAddress(), Proxy: e.cfg.Proxy, Expect: identity.ExpectServer(m.GetServerId())}
+		if m.GetMember().GetOutgoingOnly() {
+			t = home(e.cfg)
+			t.Through, t.Expect = m.GetServerId(), identity.ExpectServer(m.GetServerId())
+		}
 		all.Go(func() {
 			failed[i] = ask(ctx, e.cfg, t, func(ctx context.Context, c *rpc.Client) error {
 				r, err := c.Peering.Clock(ctx, &nodepb.ClockRequest{})

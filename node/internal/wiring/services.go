@@ -459,7 +459,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Readiness = &readiness.Service{
 		Centre: c.Config.Centre, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite,
 		Recovery: s.Recovery, Offline: s.Offline, Quarantined: s.Pipeline.Waiting, AlarmsReach: p.AlarmsReach,
-		Online: func() []string { return slices.DeleteFunc(p.online(), s.Witnessing.HasOtherHistory) },
+		Online: func() []string { return slices.DeleteFunc(s.Cluster.Alive(), s.Witnessing.HasOtherHistory) },
 	}
 	if s.LowerCentres, err = centres.Open(s.LowerCentresConfig(p)); err != nil {
 		return err
@@ -541,6 +541,7 @@ func (s *Services) ReachConfig(p *Parts) reach.Config {
 	return reach.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Credential: p.Cred, Trust: p.Trust, Members: p.Members,
 		Peers: p.Peers, Gossip: p.Gossip, Raft: c.Raft, Ledger: c.Ledger, HasQuorum: s.Cluster.HasQuorum, Audit: p.Oversight.Note,
+		Dialer: p.Dialer, Tunnels: p.Tunnels,
 		IsRecoveryCode: s.Declared.IsRecoveryCode, InvitationEnded: s.Cluster.InvitationEnded, MayAnnounce: p.MayAnnounce,
 	}
 }

@@ -57,6 +57,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/relay"
 	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/features"
@@ -95,6 +96,8 @@ type Parts struct {
 	Trust   *identity.Trust
 	Members *cluster.Membership
 	Mux     *identity.Mux
+	Dialer  *relay.Dialer
+	Tunnels *relay.Tunnels
 	Peers   *rpc.Peers
 	Gossip  *gossip.Gossip
 
@@ -208,17 +211,6 @@ type Services struct {
 	Setup          *setup.Service
 	Dossiers       *dossier.Server
 	Features       features.Cache
-}
-
-// online returns the server IDs of the other members that are alive. A centre without ports knows of none.
-func (p *Parts) online() (ids []string) {
-	if p.Gossip == nil {
-		return nil
-	}
-	for _, peer := range p.Gossip.Alive() {
-		ids = append(ids, peer.ServerID)
-	}
-	return ids
 }
 
 // noteReceipt writes a receipt into the audit log, whose copies name it after a rollback. The end of the call syncs it.

@@ -17,6 +17,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/client/sheet"
+	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -307,7 +308,7 @@ func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file stri
 	}
 	v = &verifiedLogbook{Logbook: here.GetServerId(), Copies: []comparedCopy{}, Findings: []logbook.Finding{}}
 	if len(copies) == 0 {
-		copies = here.GetAddresses()
+		copies = placesOfCopies(here)
 	}
 	heads := rpc.LogbookHeads(here)
 	type copied struct {
@@ -321,7 +322,11 @@ func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file stri
 		if err != nil {
 			return nil, err
 		}
-		target.Address = address
+		if slices.Contains(here.GetOutgoingOnly(), address) {
+			target.Through, target.Expect = address, identity.ExpectServer(address)
+		} else {
+			target.Address = address
+		}
 		there, next, stop, err := copyOf(ctx, target, v.Logbook)
 		if err != nil {
 			v.Copies = append(v.Copies, comparedCopy{Centre: address, Failure: err.Error()})
@@ -372,6 +377,17 @@ func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file stri
 	}
 	v.Findings = append(v.Findings, found...)
 	return v, nil
+}
+
+// placesOfCopies returns the address of each holder, or its server ID if it accepts no connection.
+func placesOfCopies(l *nodepb.Logbook) []string {
+	places := slices.Clone(l.GetAddresses())
+	for i, id := range l.GetHolders() {
+		if i < len(places) && slices.Contains(l.GetOutgoingOnly(), id) {
+			places[i] = id
+		}
+	}
+	return places
 }
 
 // logbookOf asks a node what it knows of a logbook; an empty ID, or a centre's code, is that of the newest.

@@ -167,8 +167,14 @@ func connections(r *Request) error {
 		if p.GetProvisional() {
 			out.Note = r.Text("connections.provisional")
 		}
-		if out.Mood == bad {
+		if p.GetOutgoingRelayed() {
+			out.Code, out.Note = "", r.Text("connections.relayed")
+		} else if out.Mood == bad {
 			out.Links = r.links(code, "addresses/peer")
+		}
+		in := r.connection(p.GetIncoming())
+		if p.GetIncomingRelayed() {
+			in.Code, in.Note = "", r.Text("connections.relayed")
 		}
 		var failed []string
 		for _, c := range p.GetFailed() {
@@ -181,7 +187,7 @@ func connections(r *Request) error {
 		if p.GetGossip() {
 			gossip = text(r.Text("members.online"))
 		}
-		s.row(text(r.Centre(code)), out, r.connection(p.GetIncoming()), others, gossip)
+		s.row(text(r.Centre(code)), out, in, others, gossip)
 	}
 	return err
 }

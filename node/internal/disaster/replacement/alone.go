@@ -56,6 +56,12 @@ func (m *Machine) CheckAllSilent(ctx context.Context) error {
 		return err
 	}
 
+	if len(outgoingOnly(members)) > 0 {
+		if err := m.checkNobodyCalls(ctx, network.GetName()); err != nil {
+			return err
+		}
+	}
+
 	var probes sync.WaitGroup
 	results := make([]error, len(members))
 	for i, x := range members {

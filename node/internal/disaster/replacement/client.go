@@ -33,6 +33,10 @@ func WithCode(ctx context.Context, cfg config.Config, code string, shares Shares
 		}
 	}
 
+	if serverID, accepts := declarerOf(token); !accepts {
+		return replaceAsStandIn(ctx, cfg, token, serverID, shares)
+	}
+
 	for _, address := range token.Addresses {
 		client, err := rpc.DialEnrolment(address, cfg.ProxyURL(), identity.EnrolTLS(token, nil, identity.ProtoGRPC))
 		if err != nil {
@@ -59,7 +63,7 @@ func WithCode(ctx context.Context, cfg config.Config, code string, shares Shares
 type survivor struct {
 	client  nodepb.ReplacementClient
 	token   identity.Token
-	address string
+	address string // empty if it accepts no connection, and has called this machine
 }
 
 func (s survivor) describe(ctx context.Context) (*nodepb.DescribeReplacementReply, error) {
@@ -78,8 +82,19 @@ func (s survivor) replace(ctx context.Context, cfg config.Config, declared *node
 	if len(shares) == 0 {
 		return message.New("loss.shares_needed").Wrap(rpc.ErrInvalid)
 	}
-	if err := reach.CheckInvitee(ctx, cfg, s.token, s.address); err != nil {
-		return err
+
+	way := Way(declared.GetWay())
+	if s.address != "" {
+		if err := reach.CheckInvitee(ctx, cfg, s.token, s.address); err != nil {
+			return err
+		}
+	}
+	if s.address != "" && way == WayLead { // other survivors may accept no connection
+		standIn, err := listenAsStandIn(cfg, s.token)
+		if err != nil {
+			return err
+		}
+		defer standIn.Close()
 	}
 
 	m, err := Begin(cfg)
@@ -88,7 +103,6 @@ func (s survivor) replace(ctx context.Context, cfg config.Config, declared *node
 	}
 	defer func() { err = errors.Join(err, m.Close()) }()
 
-	way := Way(declared.GetWay())
 	if err := s.download(ctx, m, way); err != nil {
 		return err
 	}

@@ -111,7 +111,7 @@ func (s *Service) checkRoute(ctx context.Context, route Route, voters []string) 
 	}
 
 	holder := registry.MemberID(route.CAHolder)
-	for _, id := range without(survivors, alive) {
+	for _, id := range without(survivors, slices.Concat(alive, meetAtNewMachine(route))) {
 		if route.Forced() || id == holder || slices.Contains(voters, id) && !isMajority(alive, voters) {
 			return errSilent(codeOf(id))
 		}
@@ -126,6 +126,8 @@ func (s *Service) checkRoute(ctx context.Context, route Route, voters []string) 
 	switch {
 	case !route.NeedsCAShares() && holder != s.c.ServerID:
 		return message.New("loss.elsewhere", "centre", codeOf(holder)).Wrap(rpc.ErrState)
+	case route.Way == WayJoin && slices.Contains(outgoingOnly(route.Survivors), s.c.ServerID): // the new machine could not call it
+		return message.New("loss.at_voter").Wrap(rpc.ErrState)
 	case route.Way == WayContinue && s.c.Diverged():
 		return message.New("loss.diverged").Wrap(rpc.ErrState)
 	case route.Forced():

@@ -49,6 +49,12 @@ func (s *Store) IsRecoveryCode(hash []byte) bool {
 	return d != nil && d.Way.needsCAShares()
 }
 
+// AwaitsMachine reports whether a new machine may call this centre with a code that only this centre knows.
+func (s *Store) AwaitsMachine() bool {
+	d := s.current().Declaration
+	return d != nil && !d.hasEnded() && d.Way.needsCAShares()
+}
+
 // admit returns the declaration of a request, if it has one of the ways.
 func (s Server) admit(req *nodepb.ReplacementRequest, ways ...Way) (*declaration, error) {
 	hash := sha256.Sum256(req.GetSecret())

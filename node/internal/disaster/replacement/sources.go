@@ -23,7 +23,7 @@ func (s *Service) best(ctx context.Context, lost []string, above func(a, b *node
 		return "", err
 	}
 
-	at, best := s.positionsNow(ctx, ids), s.c.ServerID
+	at, best := s.awaitPositions(ctx, ids), s.c.ServerID
 	for _, id := range ids {
 		if at[id].Err != nil {
 			return "", fromSurvivor(id, at[id].Err)

@@ -33,7 +33,7 @@ type StoppedVoter struct {
 }
 
 // ConnectFunc returns the other centres at the addresses that a registry has.
-type ConnectFunc func(context.Context, *registry.State) Others
+type ConnectFunc func(context.Context, *registry.State) (Others, error)
 
 // Request is what the operator of a [StoppedVoter] asks for. The fields are those of node.RecoverOptions.
 type Request struct {
@@ -162,7 +162,9 @@ func (a *attempt) askOthers(ctx context.Context) error {
 	}
 	members = slices.DeleteFunc(members, func(m *registrypb.Member) bool { return registry.MemberID(m) == a.ServerID })
 
-	a.others = a.Connect(ctx, a.draft.state)
+	if a.others, err = a.Connect(ctx, a.draft.state); err != nil {
+		return err
+	}
 	at := a.others.Positions(ctx, serverIDs(members))
 	a.survey.Others, a.answering = nil, nil
 	for _, m := range members {

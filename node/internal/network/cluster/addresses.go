@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/network/gossip"
+	"dengbei/node/internal/network/relay"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -57,11 +58,16 @@ func (m *Membership) Resolve(serverID string) (string, error) {
 	return m.peerAddress(x), nil
 }
 
-// Gossip lists the members for the rejoin loop. A gossip port on the peer port's host moves with it.
-func (m *Membership) Gossip() (out []gossip.Peer) {
+// Gossip lists the members for the rejoin loop. A gossip port on the peer port's host moves with it. A member that accepts no connection
+// takes no part: it would join, fail every probe, and join again.
+func (m *Membership) Gossip(ownID string) (out []gossip.Peer) {
+	if own, _ := m.Member(ownID); own.GetOutgoingOnly() { // one that is not known has no flag
+		return nil
+	}
+
 	for _, x := range m.Active() {
 		host, port, err := net.SplitHostPort(x.GetGossipAddress())
-		if err != nil {
+		if err != nil || x.GetOutgoingOnly() {
 			continue
 		}
 		if host == config.HostOf(x.GetPeerAddress()) {
@@ -74,7 +80,7 @@ func (m *Membership) Gossip() (out []gossip.Peer) {
 
 // checkAnswers refuses a change to an address at which this leader has not reached the member.
 func (m *Membership) checkAnswers(c *registrypb.ChangeAddress) error {
-	if c == nil {
+	if c == nil || c.GetOutgoingOnly() {
 		return nil
 	}
 	address, err := m.Resolve(registry.ServerID(c.GetCode(), c.GetSerial()))
@@ -100,6 +106,10 @@ func (s *Service) MembersAsDialled() (all []*registrypb.Member, _ error) {
 
 // invitingAddresses returns where an invited centre finds this node: now, and after the restart that a changed address waits for.
 func (s *Service) invitingAddresses() []string {
+	if own, _ := s.members.Member(s.serverID); own.GetOutgoingOnly() { // only a recovery code leads to such a centre
+		return []string{relay.AddressOf(s.serverID)}
+	}
+
 	all := []string{s.cfg.Peer.Advertise}
 	if next, err := config.Load(s.cfg.File()); err == nil && config.ValidAddress(next.Peer.Advertise) {
 		all = append(all, next.Peer.Advertise)

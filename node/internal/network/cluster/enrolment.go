@@ -232,6 +232,9 @@ func DescribeMember(cfg config.Config, k *keyring.Keys) (*registrypb.Member, err
 type Enrolled struct {
 	ServerID string
 	Members  int // of the network, this one included
+
+	// Unreachable says why a voter could not call back. The member then works with outgoing connections alone.
+	Unreachable error
 }
 
 // Enrol joins the network that issued token, into an empty data directory. It may be repeated with the same token after
@@ -263,8 +266,12 @@ func Enrol(ctx context.Context, cfg config.Config, token string, callBack bool) 
 }
 
 func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address string, callBack bool) (*Enrolled, error) {
+	var unreachable error
 	if callBack {
-		if err := reach.CheckInvitee(ctx, cfg, t, address); err != nil {
+		err := reach.CheckInvitee(ctx, cfg, t, address)
+		if failed, ok := errors.AsType[*reach.InviteeError](err); ok && failed.MayBeOutgoingOnly {
+			unreachable = failed.Unwrap()
+		} else if err != nil {
 			return nil, err
 		}
 	}
@@ -290,6 +297,7 @@ func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address s
 	if err != nil {
 		return nil, err
 	}
+	member.OutgoingOnly = unreachable != nil
 	req := &nodepb.EnrolRequest{Secret: t.Secret[:], Member: member, OfficerCsrs: map[string][]byte{}}
 	if req.NodeCsr, err = RequestFor(cfg, NodeCredential); err != nil {
 		return nil, err
@@ -327,5 +335,5 @@ func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address s
 	if err := datadir.SaveNetwork(cfg, reply); err != nil {
 		return nil, err
 	}
-	return &Enrolled{ServerID: registry.MemberID(reply.GetMember()), Members: len(reply.GetMembers())}, nil
+	return &Enrolled{ServerID: registry.MemberID(reply.GetMember()), Members: len(reply.GetMembers()), Unreachable: unreachable}, nil
 }

@@ -15,7 +15,11 @@ import (
 )
 
 // Condition tells the leader how this node keeps up, and whether it could vote.
-func (s PeeringServer) Condition(context.Context, *nodepb.ConditionRequest) (*nodepb.ConditionReply, error) {
+func (s PeeringServer) Condition(ctx context.Context, req *nodepb.ConditionRequest) (*nodepb.ConditionReply, error) {
+	if req.GetSilent() != nil && rpc.CallerOf(ctx).Subject.ServerID() == s.raft.Leader() {
+		s.contacts.noteSilent(req.GetSilent().GetServerIds())
+	}
+
 	c := s.raft.Condition()
 	return &nodepb.ConditionReply{
 		LastContactMillis: contactMillis(c.LastContact), LastTerm: c.LastTerm, LastIndex: c.LastIndex, CanVote: s.CanVote(), Fault: string(c.Fault),
@@ -30,13 +34,21 @@ func contactMillis(d time.Duration) int64 {
 	return d.Milliseconds()
 }
 
-// AskCondition asks another member how it is.
-func AskCondition(ctx context.Context, peers *rpc.Peers, serverID string) (consensus.Condition, error) {
+// AskCondition asks another member how it is, and tells it who does not answer.
+func AskCondition(ctx context.Context, peers *rpc.Peers, members *Membership, serverID string) (consensus.Condition, error) {
 	client, err := peers.Peering(serverID)
 	if err != nil {
 		return consensus.Condition{}, err
 	}
-	r, err := client.Condition(ctx, &nodepb.ConditionRequest{})
+
+	req := &nodepb.ConditionRequest{}
+	if running := members.raft.Load(); running != nil {
+		if silent, known := running.Silent(); known {
+			req.Silent = &nodepb.SilentMembers{ServerIds: silent}
+		}
+	}
+
+	r, err := client.Condition(ctx, req)
 	return consensus.Condition{
 		LastContact: time.Duration(r.GetLastContactMillis()) * time.Millisecond, LastTerm: r.GetLastTerm(), LastIndex: r.GetLastIndex(), CanVote: r.GetCanVote(),
 		Fault: consensus.Fault(r.GetFault()),

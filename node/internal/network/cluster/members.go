@@ -15,7 +15,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Members lists the network as the registry knows it, with what gossip and Raft say of each.
+// Members lists the network as the registry knows it, with whether each is alive, and its role in Raft.
 func (s NetworkServer) Members(ctx context.Context, req *nodepb.MembersRequest) (*nodepb.MembersReply, error) {
 	if err := s.ledger.Await(ctx, req.GetLevel()); err != nil {
 		return nil, err
@@ -41,11 +41,11 @@ func (s NetworkServer) Members(ctx context.Context, req *nodepb.MembersRequest) 
 	return reply, err
 }
 
-// memberStatus adds what gossip and Raft say of members.
+// memberStatus adds whether members are alive, and their roles in Raft.
 func (s *Service) memberStatus(members ...*registrypb.Member) ([]*nodepb.MemberStatus, error) {
 	alive := map[string]bool{s.serverID: true}
-	for _, p := range s.gossip.Alive() {
-		alive[p.ServerID] = true
+	for _, id := range s.Alive() {
+		alive[id] = true
 	}
 	servers, err := s.raft.Servers()
 	if err != nil {

@@ -51,6 +51,14 @@ func (m *Membership) In(state *registry.State) *Membership {
 // RaftStarted lets the membership ask Raft from now on. Peers may call before Raft runs.
 func (m *Membership) RaftStarted(r *consensus.Raft) { m.raft.Store(r) }
 
+// Leader returns the server ID of the leader, or "" while there is none or Raft does not run.
+func (m *Membership) Leader() string {
+	if r := m.raft.Load(); r != nil {
+		return r.Leader()
+	}
+	return ""
+}
+
 // callerKey tells credentials apart.
 type callerKey struct {
 	caller     string

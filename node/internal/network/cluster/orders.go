@@ -148,6 +148,10 @@ func (s NetworkServer) ChangeVote(ctx context.Context, req *nodepb.ChangeVoteReq
 }
 
 func (s *Service) voteCommand(ctx context.Context, m *registrypb.Member, voter bool) (_ *registrypb.Command, err error) {
+	if voter && m.GetOutgoingOnly() {
+		return nil, message.New("connection.outgoing_cannot_vote", "centre", m.GetCode()).Wrap(rpc.ErrState)
+	}
+
 	c := &registrypb.ChangeVote{Code: m.GetCode(), Serial: m.GetSerial(), Voter: voter}
 	if c.GetVoter() {
 		if c.SealedLogKey, err = s.sealLogKey(m.GetSealingRecipient()); err != nil {

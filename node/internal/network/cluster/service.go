@@ -72,6 +72,7 @@ type Service struct {
 	clock      *clock
 	dates      dates
 	divergence divergence
+	contacts   contacts
 
 	orders   sync.Mutex    // held while the centre with the CA decides about a member
 	rotateMu sync.Mutex    // held while this centre gets new keys

@@ -32,7 +32,7 @@ func (s *Service) TryPeerAddresses(ctx context.Context) {
 	s.mu.Unlock()
 	for _, m := range s.others() {
 		for _, p := range candidates {
-			if m.GetCode() != p.Centre || s.addressOf(m) == p.Address {
+			if m.GetCode() != p.Centre || s.addressOf(m) == p.Address || m.GetOutgoingOnly() {
 				continue
 			}
 			wg.Go(func() {
@@ -74,10 +74,17 @@ func (s *Service) registerOwn(ctx context.Context) error {
 		PeerAddress: advertised(cfg.Peer, own.GetPeerAddress()), GossipAddress: advertised(cfg.Gossip, own.GetGossipAddress()),
 		WebAddress: advertised(cfg.Web, own.GetWebAddress()),
 	}
-	if registry.HasAddresses(own, change) {
+	change.OutgoingOnly = s.staysOutgoingOnly(ctx, own, change.GetPeerAddress())
+
+	switch isRegistered := registry.HasAddresses(own, change); {
+	case isRegistered && change.GetOutgoingOnly():
+		return nil
+	case isRegistered:
 		return s.remind(ctx, change.GetPeerAddress())
+	case !change.GetOutgoingOnly():
+		err = s.confirm(ctx, own, change.GetPeerAddress())
 	}
-	if err = s.confirm(ctx, own, change.GetPeerAddress()); err == nil {
+	if err == nil {
 		err = s.propose(ctx, own, change)
 	}
 	if err != nil {
@@ -156,8 +163,12 @@ func (s *Service) propose(ctx context.Context, own *registrypb.Member, c *regist
 		}
 		return err
 	}
-	s.c.Log.Info("this centre's new addresses are registered", "peer", c.GetPeerAddress())
-	s.audit("", own, c.GetPeerAddress(), c.GetGossipAddress(), c.GetWebAddress())
+	s.c.Log.Info("this centre's new addresses are registered", "peer", c.GetPeerAddress(), "outgoing_only", c.GetOutgoingOnly())
+	reason := ""
+	if c.GetOutgoingOnly() {
+		reason = "OUTGOING_ONLY"
+	}
+	s.audit(reason, own, c.GetPeerAddress(), c.GetGossipAddress(), c.GetWebAddress())
 	return nil
 }
 
@@ -172,13 +183,13 @@ func (s Server) Announce(ctx context.Context, req *nodepb.AnnounceAddressRequest
 	if err != nil {
 		return nil, err
 	}
-	old, address := s.addressOf(m), req.GetPeerAddress()
+	address := req.GetPeerAddress()
 	found := &nodepb.Connection{ServerId: registry.MemberID(m), Address: address, Result: nodepb.Connection_CONNECTED}
-	if address == old {
+	if address == s.addressOf(m) && !m.GetOutgoingOnly() {
 		return found, nil
 	}
 	if found.Result = callBack(ctx, s.c.Node, address, s.handshake(m)); connected(found) {
-		instances := each([]string{old, address}, func(at string) string { return s.instanceAt(ctx, m, at) })
+		instances := each([]string{"", address}, func(at string) string { return s.instanceAt(ctx, m, at) })
 		switch {
 		case instances[1] == "" || ctx.Err() != nil:
 			found.Result = nodepb.Connection_NO_ANSWER

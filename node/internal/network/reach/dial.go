@@ -1,6 +1,7 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -62,13 +63,20 @@ func (s *Service) connectAt(ctx context.Context, m *registrypb.Member, address s
 	return &nodepb.Connection{ServerId: registry.MemberID(m), Address: address, Result: dial(ctx, openerOf(s.c.Node), address, s.handshake(m))}
 }
 
+// connect tests whether a member answers on the way that this node takes to it.
+func (s *Service) connect(ctx context.Context, m *registrypb.Member) *nodepb.Connection {
+	id, address := registry.MemberID(m), s.addressOf(m)
+	open := func(ctx context.Context, _ string) (net.Conn, error) { return s.c.Peers.Open(ctx, id) }
+	return &nodepb.Connection{ServerId: id, Address: address, Result: dial(ctx, open, address, s.handshake(m))}
+}
+
 func (s *Service) addressOf(m *registrypb.Member) string {
 	address, _ := s.c.Members.Resolve(registry.MemberID(m)) // one that was just revoked has none
 	return address
 }
 
 func (s *Service) connectAll(ctx context.Context, members []*registrypb.Member) []*nodepb.Connection {
-	return each(members, func(m *registrypb.Member) *nodepb.Connection { return s.connectAt(ctx, m, s.addressOf(m)) })
+	return each(members, func(m *registrypb.Member) *nodepb.Connection { return s.connect(ctx, m) })
 }
 
 // answers reports whether a member answers on the connection that this node keeps to it. Every release has that call.
@@ -82,12 +90,15 @@ func (s *Service) answers(ctx context.Context, m *registrypb.Member) bool {
 	return err == nil
 }
 
-// instanceAt returns which process answers as a member at an address, or "".
+// instanceAt returns which process answers as a member at an address, or "". Without an address it takes this node's usual way.
 func (s *Service) instanceAt(ctx context.Context, m *registrypb.Member, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	peers := rpc.NewPeers(s.c.Credential, s.c.Trust, s.c.Node.ProxyURL(), func(string) (string, error) { return address, nil })
+	peers := rpc.NewPeers(s.c.Credential, s.c.Trust, s.c.Node.ProxyURL(), func(string) (string, error) { return cmp.Or(address, s.addressOf(m)), nil })
 	defer peers.Close()
+	if address == "" {
+		peers.DialWith(s.c.Dialer.Dial)
+	}
 	conn, err := peers.Conn(registry.MemberID(m))
 	if err != nil {
 		return ""

@@ -35,6 +35,9 @@ type InviteeError struct {
 	Incoming bool // to the invited centre
 	Address  string
 	cause    error
+
+	// MayBeOutgoingOnly says that the centre reaches every voter that is up, and that the network would relay for it.
+	MayBeOutgoingOnly bool
 }
 
 // Error implements error.
@@ -54,13 +57,24 @@ func CheckInvitee(ctx context.Context, cfg config.Config, token identity.Token, 
 	i := invitee{cfg, token, rand.Text()[:nonceBytes]}
 	go i.answer(l)
 	voters, err := i.check(ctx, &nodepb.Connection{Address: inviter})
-	if err != nil {
+	if isFinal(err) {
 		return err
 	}
-	return cmp.Or(each(voters, func(voter *nodepb.Connection) error {
+
+	failures := append(each(voters, func(voter *nodepb.Connection) error {
 		_, err := i.check(ctx, voter)
 		return err
-	})...)
+	}), err)
+	if final := slices.IndexFunc(failures, isFinal); final >= 0 {
+		return failures[final]
+	}
+	return cmp.Or(failures...)
+}
+
+// isFinal reports whether a failure keeps out a centre of either kind.
+func isFinal(err error) bool {
+	failed, ok := errors.AsType[*InviteeError](err)
+	return err != nil && (!ok || !failed.MayBeOutgoingOnly)
 }
 
 type invitee struct {
@@ -116,7 +130,7 @@ func (i invitee) check(ctx context.Context, member *nodepb.Connection) (voters [
 	}
 	if cause := rpc.ConnectionCause(reply.GetConnection()); cause != nil {
 		cause = fmt.Errorf("incoming: the centre at %s cannot connect to this machine at %s (TCP): %w", address, own, cause)
-		return nil, &InviteeError{Incoming: true, Address: own, cause: cause}
+		return reply.GetVoters(), &InviteeError{Incoming: true, Address: own, cause: cause, MayBeOutgoingOnly: reply.GetMayBeOutgoingOnly()}
 	}
 	return reply.GetVoters(), nil
 }
@@ -137,10 +151,24 @@ func (s Server) CallBack(ctx context.Context, req *nodepb.CallBackRequest) (*nod
 		return expect(c, req.GetNonce())
 	})
 	reply := &nodepb.CallBackReply{Connection: found}
-	if connected(found) && req.GetListVoters() && s.c.HasQuorum() { // without one, no other voter could check the token
+	isMistake := found.GetResult() == nodepb.Connection_UNUSABLE // such as 127.0.0.1, which browsers could not use either
+	reply.MayBeOutgoingOnly = !isMistake && s.mayRelayFor(req.GetTokenSha256())
+
+	goesOn := connected(found) || reply.GetMayBeOutgoingOnly()
+	if goesOn && req.GetListVoters() && s.c.HasQuorum() { // without one, no other voter could check the token
 		reply.Voters = s.testableVoters(ctx)
 	}
 	return reply, nil
+}
+
+// mayRelayFor reports whether the registry would take the centre of an invitation if it accepts no connection.
+func (s *Service) mayRelayFor(tokenSHA256 []byte) bool {
+	state := s.c.Ledger.State()
+	invitation, err := state.Invitation(tokenSHA256)
+	if err != nil || invitation.GetInvite().GetVoter() {
+		return false
+	}
+	return state.AdmitLevel(command(&registrypb.ChangeAddress{OutgoingOnly: true})) == nil
 }
 
 // testableVoters returns the other voters that answer with a credential of the present CA. A token names only that CA, so the invited centre

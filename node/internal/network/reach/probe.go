@@ -41,9 +41,9 @@ func (s Server) Show(ctx context.Context, req *nodepb.ShowReachabilityRequest) (
 func (s *Service) test(ctx context.Context, m *registrypb.Member, allPairs bool) *nodepb.PeerReachability {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	address := s.addressOf(m)
 	p := &nodepb.PeerReachability{
-		Outgoing: s.connectAt(ctx, m, address), Provisional: address != m.GetPeerAddress(),
+		Outgoing: s.connect(ctx, m), Provisional: s.addressOf(m) != m.GetPeerAddress(),
+		OutgoingRelayed: m.GetOutgoingOnly(), IncomingRelayed: s.isOutgoingOnly(),
 		Gossip: slices.ContainsFunc(s.c.Gossip.Alive(), func(p gossip.Peer) bool { return p.ServerID == registry.MemberID(m) }),
 	}
 	client, err := s.client(m)
@@ -63,8 +63,11 @@ func (s *Service) test(ctx context.Context, m *registrypb.Member, allPairs bool)
 
 // watch finds the members that run, and with which Raft cannot connect. One that is switched off has other alarms.
 func (s *Service) watch(ctx context.Context) error {
-	s.unreachable.set(each(s.suspects(ctx), func(m *registrypb.Member) error {
-		p, id := s.test(ctx, m, false), registry.MemberID(m)
+	tests := each(s.suspects(ctx), func(m *registrypb.Member) *nodepb.PeerReachability { return s.test(ctx, m, false) })
+	s.noteIncoming(tests)
+
+	s.unreachable.set(each(tests, func(p *nodepb.PeerReachability) error {
+		id := p.GetOutgoing().GetServerId()
 		if !connected(p.GetOutgoing()) && !s.c.Gossip.Answers(id) {
 			return nil
 		}

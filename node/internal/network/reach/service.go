@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/gossip"
+	"dengbei/node/internal/network/relay"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
@@ -43,6 +44,8 @@ type Config struct {
 	Credential     *identity.Current
 	Trust          *identity.Trust
 	Members        Members
+	Dialer         *relay.Dialer
+	Tunnels        *relay.Tunnels // needed by the jobs
 	Peers          *rpc.Peers
 	Gossip         *gossip.Gossip
 	Raft           *consensus.Raft
@@ -62,6 +65,9 @@ type Service struct {
 	local    atomic.Pointer[[]config.PeerAddress]
 
 	told map[string]bool // the members that have this centre's registered address from this run; of the job alone
+
+	tested       time.Time    // when the voters last called this node back; of the job alone
+	closedRounds atomic.Int32 // see noteIncoming
 
 	mu         sync.Mutex           // guards the next two, and the file
 	learned    []config.PeerAddress // where members answered last, to try after a restart
@@ -83,7 +89,12 @@ func (s *Service) learnedFile() durable.JSONFile[[]config.PeerAddress] {
 }
 
 // SetPeerAddresses replaces the addresses that the operator has given.
-func (s *Service) SetPeerAddresses(all []config.PeerAddress) { s.local.Store(&all) }
+func (s *Service) SetPeerAddresses(all []config.PeerAddress) {
+	s.local.Store(&all)
+	if s.c.Dialer != nil { // a centre without ports has none
+		s.c.Dialer.SetPeerAddresses(all)
+	}
+}
 
 // Jobs returns the background jobs of the service. They send almost nothing while all is well.
 func (s *Service) Jobs() []job.Job {
@@ -94,6 +105,7 @@ func (s *Service) Jobs() []job.Job {
 	return []job.Job{
 		{Name: "addresses", Every: every / 3, Run: job.Plain(s.updateAddresses)},
 		{Name: "reachability", Delay: every, Every: every, Run: job.Plain(s.watch)},
+		s.tunnelsJob(),
 	}
 }
 

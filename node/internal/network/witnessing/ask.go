@@ -3,6 +3,7 @@ package witnessing
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"time"
 
@@ -221,17 +222,18 @@ func (s *Service) client(id string) (nodepb.WitnessingClient, error) {
 	return nodepb.NewWitnessingClient(conn), err
 }
 
-// withoutCredential accepts any centre at a member's address, since what it says counts only with proof.
+// withoutCredential accepts any centre in a member's place, since what it says counts only with proof.
 func (s *Service) withoutCredential(id string, f func(*rpc.Client) error) error {
-	address, err := s.c.Members.Resolve(id)
-	if err != nil {
-		return err
-	}
-	return s.callAddress(address, f)
+	return s.callOver(func(ctx context.Context) (net.Conn, error) { return s.c.Peers.Open(ctx, id) }, f)
 }
 
 func (s *Service) callAddress(address string, f func(*rpc.Client) error) error {
-	client, err := rpc.DialEnrolment(address, s.c.Node.ProxyURL(), identity.ClientTLS(nil, s.c.Trust, identity.ExpectCentre, identity.ProtoGRPC))
+	dialer := &identity.Dialer{Proxy: s.c.Node.ProxyURL()}
+	return s.callOver(func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, address) }, f)
+}
+
+func (s *Service) callOver(open func(context.Context) (net.Conn, error), f func(*rpc.Client) error) error {
+	client, err := rpc.DialOver(open, identity.ClientTLS(nil, s.c.Trust, identity.ExpectCentre, identity.ProtoGRPC))
 	if err != nil {
 		return err
 	}
