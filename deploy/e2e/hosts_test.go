@@ -115,6 +115,10 @@ func TestHosts(t *testing.T) {
 	}
 	w.as(county, identity.Operator, "alarms").until(`[...document.querySelectorAll("main details")].every(d => d.open = true)`).sees("连不上").look("alarm-unreachable")
 	w.as(first, identity.Operator, "members/connections").sees("没有应答").sees("连不上").look("connections-failed")
+
+	// A member without a vote goes on through its own connections.
+	w.reload(first, identity.Operator, "members/connections", `document.body.innerText.includes("经表决成员中转") && !document.querySelector("td.bad, td .bad")`)
+	w.b.look("connections-relayed")
 }
 
 // block returns a script that replaces a host's firewall with one that drops some incoming packets.
@@ -122,7 +126,7 @@ func block(packets string) string {
 	return "nft 'flush ruleset; table inet test { chain input { type filter hook input priority 0; iifname eth0 " + packets + " drop; }; }'"
 }
 
-// grow adds two voters, a county with only the peer port open, and one whose firewall is closed at first.
+// grow adds two voters, of which one has a closed firewall at first, and two counties, of which one has only the peer port open.
 func (w *walk) grow(first *started) []*started {
 	all := []*started{first}
 	for i, x := range [][2]string{{"420200", "黄石市"}, {"420500", "宜昌市"}, {"429004", "仙桃市"}, {"429005", "潜江市"}} {
@@ -133,10 +137,10 @@ func (w *walk) grow(first *started) []*started {
 		c.host, c.ip, c.site, c.listen = host, ip, "https://"+ip+":7443", "0.0.0.0:7443"
 		w.run(c)
 		invitation := w.invite(first, "members/invite", "[name=division_code]", c.code, "[name=division_name]", c.name, "[name=parent]", "420000")
-		if closed := map[int]string{2: "th dport 7401", 3: "ip saddr 192.0.2.12 tcp dport 7400"}[i]; closed != "" {
+		if closed := map[int]string{0: "ip saddr 192.0.2.10 tcp dport 7400", 2: "th dport 7401"}[i]; closed != "" {
 			must(w.t, host.Run(block(closed)))
 		}
-		if w.join(c, "join", invitation); i == 3 {
+		if w.join(c, "join", invitation); i == 0 {
 			w.b.sees("其他中心连不上本服务器的 " + ip + ":7400").look("setup-unreachable")
 			must(w.t, host.Run("nft flush ruleset"))
 			w.b.fill("[name=invitation]", invitation).click(".main")

@@ -42,6 +42,8 @@ type consoleNetwork struct {
 	program string           // that new centres run: see [started]
 	numbers map[string]bool  // of every record so far
 
+	place func(*started) // puts a new server on its host; nil = loopback
+
 	checksPages bool
 	axe         string
 }
@@ -58,6 +60,10 @@ type consoleCentre struct {
 
 func newConsoleNetwork(t *testing.T, voters int) *consoleNetwork {
 	t.Parallel()
+	return openConsoleNetwork(t, voters)
+}
+
+func openConsoleNetwork(t *testing.T, voters int) *consoleNetwork {
 	if os.Getenv(network.EnvRun) != "1" {
 		t.Skipf("starts nodes and a browser: set %s=1 to run it", network.EnvRun)
 	}
@@ -133,6 +139,9 @@ func (n *consoleNetwork) freePorts() []int {
 func (n *consoleNetwork) newServer(code, name string, ports []int) *started {
 	c := n.newStarted(code, name, ports)
 	c.people, c.program = 2, n.program
+	if n.place != nil {
+		n.place(c)
+	}
 	n.run(c)
 	return c
 }

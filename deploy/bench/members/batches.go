@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -118,16 +116,4 @@ func awaitApplied(ctx context.Context, n *network.Network, index uint64) error {
 		}
 	}
 	return nil
-}
-
-// elections counts those that were won so far.
-func elections(n *network.Network) (count int, _ error) {
-	for _, c := range n.Centres {
-		log, err := os.ReadFile(c.LogFile())
-		if err != nil {
-			return 0, err
-		}
-		count += bytes.Count(log, []byte("election won"))
-	}
-	return count, nil
 }

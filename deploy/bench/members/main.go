@@ -11,7 +11,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -81,7 +80,7 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 		if !netns.Inside() {
 			return isolate(ctx, programs, dir)
 		}
-		if lines, err = addHosts(ctx, specs, programs, dir); err != nil {
+		if lines, err = addHosts(specs, programs, dir); err != nil {
 			return err
 		}
 	}
@@ -106,11 +105,9 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	}()
 	r.Add(report.Row{Name: "all but the last: enrolled and started", Ours: time.Since(began).Seconds(), Unit: "s"})
 	began = time.Now()
-	n.Programs.Dengbei = cmp.Or(specs[last].Program, programs.Dengbei) // its enrolment listens on its own host
 	if _, err := n.Join(ctx, specs[last]); err != nil {
 		return err
 	}
-	n.Programs = programs
 	r.Add(report.Row{Name: "the last one: from its invitation until it knows all", Ours: time.Since(began).Seconds(), Unit: "s"})
 
 	if err := operate(ctx, r, n, f, lines); err != nil {
@@ -146,12 +143,12 @@ func operate(ctx context.Context, r *report.Report, n *network.Network, f *flags
 				return err
 			}
 		}
-		if err := lines.limit(f.mbit); err != nil {
+		if err := lines[0].Limit(hostNames[0], f.mbit); err != nil {
 			return err
 		}
 	}
 	time.Sleep(time.Duration(f.seconds) * time.Second / 2) // the last member's first jobs are no idle traffic
-	before, err := elections(n)
+	before, err := n.Elections()
 	if err != nil {
 		return err
 	}
@@ -161,7 +158,7 @@ func operate(ctx context.Context, r *report.Report, n *network.Network, f *flags
 	if err := lines.traffic(r, "busy", func() error { return busy(ctx, r, n, f) }); err != nil {
 		return errors.Join(err, r.Print(os.Stderr, false))
 	}
-	after, err := elections(n)
+	after, err := n.Elections()
 	r.Add(report.Row{Name: "elections while idle or busy", Ours: float64(after - before), Unit: "elections"})
 	return err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,28 +30,22 @@ type hosts []netns.Host
 
 var hostNames = [2]string{"leader", "member"}
 
-func addHosts(ctx context.Context, specs []network.Spec, programs network.Programs, dir string) (all hosts, _ error) {
+func addHosts(specs []network.Spec, programs network.Programs, dir string) (all hosts, _ error) {
 	for i := range specs {
 		specs[i].Host = netns.Home
 	}
 	for i, s := range []*network.Spec{&specs[0], &specs[len(specs)-1]} {
-		s.Host, s.Program = fmt.Sprint("192.0.2.", 10+i), filepath.Join(dir, "at-"+hostNames[i])
+		s.Host, s.OnHost = fmt.Sprint("192.0.2.", 10+i), filepath.Join(dir, "at-"+hostNames[i])
 		host, err := netns.Add(hostNames[i], s.Host)
 		if err != nil {
 			return nil, err
 		}
-		if err := os.WriteFile(s.Program, fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\"\n", host.Command(ctx, programs.Dengbei)), 0o700); err != nil {
+		if err := host.WriteWrapper(s.OnHost, programs.Dengbei); err != nil {
 			return nil, err
 		}
 		all = append(all, host)
 	}
 	return all, nil
-}
-
-// limit shapes the leader's line in both directions.
-func (h hosts) limit(mbit int) error {
-	const shape = "tc qdisc add dev %s root tbf rate %dmbit burst 16k latency 100ms"
-	return errors.Join(h[0].Run(fmt.Sprintf(shape, "eth0", mbit)), netns.Host{}.Run(fmt.Sprintf(shape, hostNames[0], mbit)))
 }
 
 // counters returns the bytes that each host has sent and received, with headers.

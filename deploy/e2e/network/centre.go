@@ -105,12 +105,13 @@ func (c *Centre) enrol(ctx context.Context, by *Centre, replace bool) error {
 	if err := c.network.CLI(ctx, &invited, args...); err != nil {
 		return err
 	}
-	return c.network.Alone(ctx, invited.Token, nil, "node", "enrol", "--config", c.File, "--token", "-")
+	program := cmp.Or(c.OnHost, c.network.Programs.Dengbei)
+	return c.network.aloneWith(ctx, program, invited.Token, nil, "node", "enrol", "--config", c.File, "--token", "-")
 }
 
 // start runs the node until its ports listen, and opens a client to it.
 func (c *Centre) start(ctx context.Context) error {
-	p, err := c.network.launcher.Node(cmp.Or(c.Program, c.network.Programs.Dengbei), cmp.Or(c.NodeFile, c.File), c.log,
+	p, err := c.network.launcher.Node(cmp.Or(c.Program, c.OnHost, c.network.Programs.Dengbei), cmp.Or(c.NodeFile, c.File), c.log,
 		append([]string{"GORACE=halt_on_error=1"}, c.Env...)...) // of a race build: a node with a race ends at once
 	if err != nil {
 		return err

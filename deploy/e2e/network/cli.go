@@ -38,7 +38,11 @@ func (n *Network) ByTwo(ctx context.Context, args []string, do func() error) err
 
 // Alone is [Network.CLI] without anybody else, and with something on standard input.
 func (n *Network) Alone(ctx context.Context, input string, into any, args ...string) error {
-	out, status, err := n.run(ctx, input, n.Programs.Dengbei, append(args, "--json")...)
+	return n.aloneWith(ctx, n.Programs.Dengbei, input, into, args...)
+}
+
+func (n *Network) aloneWith(ctx context.Context, program, input string, into any, args ...string) error {
+	out, status, err := n.run(ctx, input, program, append(args, "--json")...)
 	if err == nil && status != 0 {
 		err = fmt.Errorf("exit status %d", status)
 	}

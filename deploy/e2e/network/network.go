@@ -1,6 +1,7 @@
 package network
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -45,6 +46,7 @@ type Spec struct {
 	Program   string   // that runs its node from the next start on; empty = the network's
 	Bare      bool     // takes no records: it has no auto-approval policy and no registrant
 	Host      string   // of its ports, in a network namespace; empty = loopback
+	OnHost    string   // program that runs dengbei in that namespace, for its enrolment and its node; empty = this process is there
 	Majority  bool     // as the founder, it has certificates signed by a majority of the voters, not by two
 }
 
@@ -366,6 +368,18 @@ func (n *Network) StillLeads(t testing.TB, c *Centre) *Centre {
 		return c
 	}
 	return n.Leader(t)
+}
+
+// Elections counts those that were won so far.
+func (n *Network) Elections() (count int, _ error) {
+	for _, c := range n.Centres {
+		log, err := os.ReadFile(c.LogFile())
+		if err != nil {
+			return 0, err
+		}
+		count += bytes.Count(log, []byte("election won"))
+	}
+	return count, nil
 }
 
 // KillAll kills every node at the same moment.

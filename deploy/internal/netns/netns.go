@@ -68,3 +68,14 @@ func (h Host) Run(script string) error {
 	}
 	return nil
 }
+
+// WriteWrapper writes a script that runs a program on the host.
+func (h Host) WriteWrapper(script, program string) error {
+	return os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\"\n", h.Command(context.Background(), program)), 0o700)
+}
+
+// Limit gives the host's line a rate in both directions. port is as in [Add].
+func (h Host) Limit(port string, mbit int) error {
+	const shape = "tc qdisc add dev %s root tbf rate %dmbit burst 16k latency 100ms"
+	return errors.Join(h.Run(fmt.Sprintf(shape, "eth0", mbit)), Host{}.Run(fmt.Sprintf(shape, port, mbit)))
+}
