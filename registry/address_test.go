@@ -39,3 +39,37 @@ func TestChangeAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestMemberThatAcceptsNoConnectionHasNoVote(t *testing.T) {
+	l := newLog(t, testNetwork()...)
+	change := func(generation uint64, outgoingOnly bool) *registrypb.Command {
+		c := testAddress(shangcheng, generation, "a")
+		c.OutgoingOnly = outgoingOnly
+		c.Signature = sayAs(shangcheng, AddressStatement(testOrigin, c))
+		return cmd(started, c)
+	}
+	vote := func() *registrypb.Command { return cmd(started, testVote(must(l.s.Member(shangcheng))(t))) }
+
+	if level := levelOf(change(1, true)); level != 9 {
+		t.Errorf("the change has level %d; want 9", level)
+	}
+	altered := change(1, false)
+	altered.GetChangeAddress().OutgoingOnly = true
+
+	for _, tt := range []struct {
+		name string
+		give func() *registrypb.Command
+		want error
+	}{
+		{"a leader sets the flag", func() *registrypb.Command { return altered }, ErrSignature},
+		{"the firewall is closed", func() *registrypb.Command { return change(1, true) }, nil},
+		{"a vote then", vote, ErrMalformed},
+		{"the firewall is opened", func() *registrypb.Command { return change(2, false) }, nil},
+		{"a vote now", vote, nil},
+		{"a voter closes it", func() *registrypb.Command { return change(3, true) }, ErrMalformed},
+	} {
+		if err := l.apply(tt.give())[0].Err(); !errors.Is(err, tt.want) {
+			t.Errorf("%s: %v; want %v", tt.name, err, tt.want)
+		}
+	}
+}

@@ -178,7 +178,8 @@ func (t *tx) enrolMember(c *registrypb.EnrolMember) Result {
 	}
 	k := key(keyInvitation, c.GetTokenSha256())
 	inv, ok := load(t, k, &registrypb.Invitation{})
-	if !ok || inv.GetInvite().GetCode() != m.GetCode() || inv.GetInvite().GetVoter() != m.GetVoter() || t.centreOf(m.GetCode()) != m.GetCode() {
+	votes := inv.GetInvite().GetVoter() && !m.GetOutgoingOnly()
+	if !ok || inv.GetInvite().GetCode() != m.GetCode() || votes != m.GetVoter() || t.centreOf(m.GetCode()) != m.GetCode() {
 		return refuse(RejectInvitation, "centre %s", m.GetCode())
 	}
 	if serial := inv.GetUsedBySerial(); serial != 0 {
@@ -205,7 +206,7 @@ func (t *tx) enrolMember(c *registrypb.EnrolMember) Result {
 		return refuse(RejectSignature, "enrolment of centre %s", m.GetCode())
 	}
 	t.claim(keys)
-	id := t.addMember(m, inv.GetInvite().GetVoter())
+	id := t.addMember(m, votes)
 	t.store(k, &registrypb.Invitation{Invite: inv.GetInvite(), UsedBySerial: t.meta.serial})
 	return Result{Member: id}
 }

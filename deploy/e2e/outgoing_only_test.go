@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -12,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/pquerna/otp/totp"
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/deploy/internal/netns"
@@ -54,7 +51,10 @@ func TestCountiesAcceptNoConnection(t *testing.T) {
 	n.b.look("connections-outgoing-only")
 	n.await(county, "network", `document.querySelectorAll("#members .badge.good").length == 3`)
 	n.b.look("network-outgoing-only")
-	n.wantToolsReachAll(county)
+	out, _ := county.command(t.Context(), "", "node", "doctor") // it finds other things to look at
+	if !strings.Contains(string(out), "2 of 2 other centres answer") || !strings.Contains(string(out), "reach it through the voters") {
+		t.Errorf("the doctor says:\n%s", out)
+	}
 
 	purged := n.certifyText(county, "误交的布防方案")
 	n.awaitCopies(county, purged)
@@ -64,33 +64,29 @@ func TestCountiesAcceptNoConnection(t *testing.T) {
 	n.lose(city, loss{at: neighbour, jumps: true})
 }
 
-// wantToolsReachAll runs the commands that connect to other centres by themselves.
-func (n *consoleNetwork) wantToolsReachAll(c *consoleCentre) {
-	out, _ := c.command(n.t.Context(), "", "node", "doctor") // it finds other things to look at
-	if !strings.Contains(string(out), "2 of 2 other centres answer") || !strings.Contains(string(out), "reach it through the voters") {
-		n.t.Errorf("the doctor says:\n%s", out)
+// wantAuditLogsCompared runs the auditor's command, which connects to the holders of the copies by itself.
+func wantAuditLogsCompared(t *testing.T, n *network.Network) {
+	relayed := 0
+	for _, c := range n.Centres {
+		var verified struct {
+			Copies []struct{ Centre, Failure string }
+		}
+		network.Until(t, time.Minute, "the audit log of "+c.Code+" is compared", func(ctx context.Context) error {
+			return n.CLI(ctx, &verified, "logbook", "verify", "--config", c.File)
+		})
+
+		for _, x := range verified.Copies {
+			if x.Failure != "" {
+				t.Errorf("the copy of %s at %s: %s", c.Code, x.Centre, x.Failure)
+			}
+			if !strings.Contains(x.Centre, ":") {
+				relayed++
+			}
+		}
 	}
-
-	factors := c.factors[secondOfficer]
-	code, err := totp.GenerateCode(factors[1], time.Now().Add(30*time.Second))
-	_, signIn := c.command(n.t.Context(), factors[0]+"\n"+code+"\n", "account", "sign-in", "staff2")
-	must(n.t, err, signIn)
-
-	network.Until(n.t, time.Minute, "the audit log is compared with both copies", func(ctx context.Context) error {
-		type compared struct {
-			Entries int
-			Failure string
-		}
-		var verified struct{ Copies []compared }
-		out, err := c.command(ctx, "", "logbook", "verify", "--as", "staff2")
-		if err = errors.Join(err, json.Unmarshal(out, &verified)); err != nil {
-			return err
-		}
-		if len(verified.Copies) != 2 || slices.ContainsFunc(verified.Copies, func(x compared) bool { return x.Failure != "" }) {
-			return fmt.Errorf("%s", out)
-		}
-		return nil
-	})
+	if relayed == 0 {
+		t.Error("no copy was read through a voter")
+	}
 }
 
 // TestRelayedCopiesCauseNoElection fills the voters' lines with the copies of two counties. Then a county's firewall forgets its
@@ -128,6 +124,8 @@ func TestRelayedCopiesCauseNoElection(t *testing.T) {
 	if t.Logf("two copies of 20 MiB are relayed after %.0f s", time.Since(began).Seconds()); after != before {
 		t.Errorf("%d elections meanwhile; want none", after-before)
 	}
+
+	wantAuditLogsCompared(t, n)
 
 	const forget = `ports=$(ss -Htn state established not dst ` + netns.Home + ` | awk '{sub(/.*:/, "", $3); print $3}' | sort -u | paste -sd,)
 		nft "add rule inet test input tcp dport { $ports } drop; add chain inet test output { type filter hook output priority 0; };

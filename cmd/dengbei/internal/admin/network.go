@@ -190,6 +190,8 @@ type memberView struct {
 	Revoked  string `json:"revoked_at,omitempty"`
 	Reason   string `json:"revoked_reason,omitempty"`
 
+	OutgoingOnly bool `json:"outgoing_only,omitempty"`
+
 	Level    uint32       `json:"level"`
 	Draining string       `json:"draining_since,omitempty"`
 	Removal  *removalView `json:"removal,omitempty"`
@@ -201,6 +203,7 @@ func memberOf(s *nodepb.MemberStatus) memberView {
 		Code: m.GetCode(), Serial: m.GetSerial(), ServerID: s.GetServerId(), Voter: m.GetVoter(), Role: s.GetRaftRole(), Alive: s.GetAlive(),
 		Peer: m.GetPeerAddress(), Web: m.GetWebAddress(), Enrolled: term.Instant(m.GetEnrolledAtMillis()), Revoked: term.Instant(m.GetRevokedAtMillis()),
 		Reason: m.GetRevokedReason(), Level: max(m.GetLevel(), 1), Draining: term.Instant(m.GetDrainingSinceMillis()), Removal: removalOf(s),
+		OutgoingOnly: m.GetOutgoingOnly(),
 	}
 }
 

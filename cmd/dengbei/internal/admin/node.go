@@ -112,8 +112,8 @@ func nodeEnrolCommand(a *cli.App) *cobra.Command {
 		Long: `Use up an invitation: make keys, have them certified by the network's CA, and write credentials and members into the
 data directory. The token is what "network invite" printed. It is read from standard input, which keeps it out of the
 list of processes. A second try after a crash goes on where the first stopped; a token that was used is refused.
-The voters first call this machine back at peer.advertise. If they cannot, a centre without a vote works with outgoing
-connections alone. If the enrolment is refused for a connection, the token stays valid.`,
+The voters first call this machine back at peer.advertise. If they cannot, a county works with outgoing connections
+alone, and has no vote. If the enrolment is refused for a connection, the token stays valid.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if token != "-" {
 				return term.Usagef("give --token - and the token on standard input: others can read a command line")
@@ -134,12 +134,14 @@ connections alone. If the enrolment is refused for a connection, the token stays
 				return fmt.Errorf("enrol %s: %w", c.Centre, err)
 			}
 			if e.Unreachable != nil {
-				a.Note("%v; this centre therefore works with outgoing connections alone, and the voters relay for it", e.Unreachable)
+				a.Note("%v; this centre therefore works with outgoing connections alone, and has no vote", e.Unreachable)
 			}
 			v := struct {
 				ServerID string `json:"server_id"`
 				Members  int    `json:"members"`
-			}{e.ServerID, e.Members}
+
+				OutgoingOnly bool `json:"outgoing_only,omitempty"`
+			}{e.ServerID, e.Members, e.Unreachable != nil}
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "enrolled as %s in a network of %d members; start it with: dengbei node run --config %s\n", v.ServerID, v.Members, c.File())
 				fmt.Fprintln(w, firstSignIn)

@@ -70,7 +70,7 @@ func (s EnrolmentServer) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (*
 	if err != nil {
 		return nil, fmt.Errorf("sealing key of centre %s: %w: %w", member.GetCode(), rpc.ErrInvalid, err)
 	}
-	member.Voter = invite.GetVoter()
+	member.Voter = invite.GetVoter() && !member.GetOutgoingOnly()
 	member.SealedLogKey = nil
 	if member.GetVoter() {
 		if member.SealedLogKey, err = s.sealLogKey(member.GetSealingRecipient()); err != nil {

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -165,7 +166,16 @@ func (s Server) CallBack(ctx context.Context, req *nodepb.CallBackRequest) (*nod
 func (s *Service) mayRelayFor(tokenSHA256 []byte) bool {
 	state := s.c.Ledger.State()
 	invitation, err := state.Invitation(tokenSHA256)
-	if err != nil || invitation.GetInvite().GetVoter() {
+	members, unread := state.AllMembers()
+	if err != nil || unread != nil {
+		return false
+	}
+
+	// The form offers a small network's third centre a vote, whoever that is. A new county goes without; any other voter is counted on.
+	code := invitation.GetInvite().GetCode()
+	isNew := !slices.ContainsFunc(members, func(m *registrypb.Member) bool { return m.GetCode() == code })
+	isNewCounty := isNew && !strings.HasSuffix(code, "00")
+	if invitation.GetInvite().GetVoter() && !isNewCounty {
 		return false
 	}
 	return state.AdmitLevel(command(&registrypb.ChangeAddress{OutgoingOnly: true})) == nil
