@@ -14,12 +14,17 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"dengbei/node/internal/host/tick"
 )
 
 // Time is counted in ticks of a second, not read from a clock: a suspended process or a clock that jumps adds at most one.
 const (
 	hungTicks  = 15 // with the wait for a probe and an election, another voter leads within 30 s
 	probeTicks = 2
+
+	// A member without a vote probes with every so many turns: nobody waits for its disk. An error is kept for hungTicks.
+	nonvoterProbeTurns = 6
 
 	probeFile = "probe"
 )
@@ -119,7 +124,7 @@ func (r *Raft) every(ticks time.Duration, f func()) {
 	r.wg.Go(func() {
 		for {
 			select {
-			case <-time.After(ticks * r.cfg.tick):
+			case <-tick.After(ticks * r.cfg.tick):
 				f()
 			case <-r.stop:
 				return
@@ -133,7 +138,12 @@ func (r *Raft) watchDisk() {
 	d := r.disk
 	for probe, dir := range map[*operation]string{&d.logProbe: r.cfg.Dir, &d.stateProbe: r.cfg.StateDir} {
 		if dir != "" {
-			r.every(probeTicks, func() { _ = probe.run(func() error { return r.cfg.probe(dir) }) }) // run keeps the error
+			turn := 0
+			r.every(probeTicks, func() {
+				if turn++; turn%nonvoterProbeTurns == 0 || probe.fault() != nil || r.trans.votes(raft.ServerID(r.cfg.ServerID)) {
+					_ = probe.run(func() error { return r.cfg.probe(dir) }) // run keeps the error
+				}
+			})
 		}
 	}
 	var last, applied uint64

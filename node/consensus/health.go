@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"dengbei/node/internal/host/tick"
 )
 
 // Condition is how a member says that it is.
@@ -115,14 +117,12 @@ func (o *overseer) begin() {
 
 // run looks at the members as often as one may fail to hear from the leader before it wants another.
 func (o *overseer) run() {
-	tick := time.NewTicker(o.r.cfg.Timing.Heartbeat)
-	defer tick.Stop()
 	for {
 		select {
 		case <-o.r.streams.ctx.Done():
 			return
 		case <-o.led:
-		case <-tick.C:
+		case <-tick.After(o.r.cfg.Timing.Heartbeat):
 		}
 		if o.r.IsLeader() {
 			o.look()

@@ -22,6 +22,7 @@ type lines struct {
 	off map[raft.ServerID]bool // the last call without entries has failed
 
 	installed map[raft.ServerID]installed
+	told      map[raft.ServerID]told
 }
 
 type line struct {
@@ -64,9 +65,15 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		return err
 	}
 	if len(req.Entries) == 0 {
+		if t.isNeedless(id, req) {
+			*resp = raft.AppendEntriesResponse{Term: req.Term, LastLog: req.PrevLogEntry, Success: true}
+			return nil
+		}
+
 		t.name(req)
 		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 		t.lines.setOff(id, err != nil)
+		t.lines.noteAnswer(id, req, err == nil && resp.Success)
 		return err
 	}
 	if slices.ContainsFunc(req.Entries, isTermOnly) {

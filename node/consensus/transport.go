@@ -33,6 +33,7 @@ type transport struct {
 	erasures   atomic.Uint64             // how often Raft.Erase has removed snapshots
 	heard      atomic.Pointer[time.Time] // the last heartbeat of a leader
 	heartbeat  time.Duration             // see Timing
+	quiet      time.Duration             // see Timing
 	lines      lines
 	committed  committed
 	timeout    time.Duration // of a call
@@ -45,7 +46,8 @@ func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: r.cfg.Accept, timeout: cfg.Timeout,
 		unfit: r.unfit, logFault: r.disk.logFault, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
 		recovering: r.cfg.Recovering, log: cfg.Logger, running: r.streams.ctx, turns: make(chan struct{}, turns), heartbeat: r.cfg.Timing.Heartbeat,
-		lines: lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}, installed: map[raft.ServerID]installed{}}, entries: r.entries,
+		lines:   lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}, installed: map[raft.ServerID]installed{}, told: map[raft.ServerID]told{}},
+		entries: r.entries, quiet: r.cfg.Timing.Quiet,
 		check: r.checkAppend, name: r.nameCommandBefore, refused: r.RefusedLeader,
 		committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
 }

@@ -24,6 +24,7 @@ type province struct {
 	ports   map[string]pipeListener
 	slow    map[string]bool // behind 0.2 Mbit/s
 	reads   atomic.Int64    // of entries, at the leader
+	writes  atomic.Int64    // by whoever has dialled
 
 	mu   sync.Mutex // guards free
 	free time.Time  // when the leader's line has sent what is queued
@@ -50,6 +51,7 @@ type queuedConn struct {
 }
 
 func (c queuedConn) Write(b []byte) (int, error) {
+	c.p.writes.Add(1)
 	takes := time.Duration(len(b)) * 8 * time.Second / 20e6
 	c.p.mu.Lock()
 	wait := max(time.Until(c.p.free), 0) + takes

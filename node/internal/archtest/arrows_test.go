@@ -102,15 +102,15 @@ func arrows() map[string][]string {
 		"node/durable":                  {},
 		"node/internal/network/witness": {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":                  {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
-		"node/consensus":                {"chunkstore/digest", "node/durable", "node/consensus/logstore"},
+		"node/consensus":                {"chunkstore/digest", "node/durable", "node/consensus/logstore", "node/internal/host/tick"},
 		"node/internal/network/gossip":  {"chunkstore/digest", "node/identity"},
 		"node/identity":                 {"chunkstore/digest", "node/durable", "registry/text/typed"},
 		"node/internal/host/links":      {"node/config", "node/durable", "replication"}, // paces what flows for it
 		"node/internal/archtest":        {},
-		"node/internal/trust/vouch":     {"node/logbook"},
-		"node/internal/host/oversight":  {"node/internal/host/forwarded", "node/identity", "node/internal/host/declaration", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
-		"node/nodepb":                   {"registry/registrypb"},                                                                                                        // the API shows the durable messages as they are
-		"node/officer/access":           {"node/identity", "node/internal/host/declaration", "node/nodepb"},                                                             // some requests need a second person, and others of the same method do not
+		"node/internal/trust/vouch":     {"node/logbook", "node/internal/host/tick"},
+		"node/internal/host/oversight":  {"node/internal/host/forwarded", "node/internal/host/tick", "node/identity", "node/internal/host/declaration", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
+		"node/nodepb":                   {"registry/registrypb"},                                                                                                                                   // the API shows the durable messages as they are
+		"node/officer/access":           {"node/identity", "node/internal/host/declaration", "node/nodepb"},                                                                                        // some requests need a second person, and others of the same method do not
 		"node/client/gateway":           {"node/officer/access", "node/identity", "node/nodepb", "node/rpc"},
 		"node/officer/account":          {"node/durable", "node/identity"},
 		"node/officer/review":           {"node/durable", "node/identity"},

@@ -17,7 +17,7 @@ type group struct {
 // nodeGroups returns the groups from the bottom up, as in docs/architecture.md.
 func nodeGroups() []group {
 	return []group{
-		{"host", []string{"declaration", "areacode", "incident", "job", "datadisk", "datadir", "throughput", "call", "reserve",
+		{"host", []string{"tick", "declaration", "areacode", "incident", "job", "datadisk", "datadir", "throughput", "call", "reserve",
 			"programs", "forwarded", "webcert", "cafile", "oversight", "syslog", "heap", "links", "notify", "tracing"}},
 		{"render", []string{"."}},
 		{"trust", []string{"vouch", "signer", "keyring", "approval", "ledger", "chain", "replica"}},
