@@ -196,7 +196,7 @@ func condition(holds bool, what error) []error {
 // alarmsJob brings incidents to the disk within a second.
 func (n *Node) alarmsJob() job.Job {
 	return job.Job{
-		Name: "save-alarms", Delay: time.Second, Every: time.Second, Retry: job.Backoff{First: time.Minute},
+		Name: "save-alarms", Delay: time.Second, Every: time.Second, Restless: true, Retry: job.Backoff{First: time.Minute},
 		Failure: job.Warn("alarms may be gone after the next restart"),
 		Run:     job.Plain(func(context.Context) error { return n.alarms.Save() }),
 	}

@@ -22,6 +22,7 @@ func (n *Node) ungatedJobs() []job.Job {
 		job.Loop("proposals", n.ledger.Run), job.Loop("audit-log", n.oversight.Run), s.Witnessing.Job(), s.Replacement.Job(),
 		n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), s.Syslog.Job(), n.keys.SignerJob(), s.Superior.Job(),
 		n.webCertificate.Job(n.cfg.Web.Advertise, n.network.GetMember().GetWebAddress()), s.Successors.Job(),
+		n.scheduler.WakeJob(n.ledger.Changed),
 	}
 	return slices.Concat(own, s.Cluster.Jobs(), s.Upgrade.Jobs(), s.Reach.Jobs())
 }

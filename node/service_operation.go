@@ -155,6 +155,9 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 		if err = end(reply, err); err == nil {
 			n.publishChange(c)
 		}
+		if isRoutine := declaration.Of(c.Method).GetAudit() == nodepb.MethodRule_COUNT && c.Caller.Subject.Has(identity.Centre); !isRoutine {
+			n.scheduler.Wake()
+		}
 		if err == nil && declaration.Has(c.Method, nodepb.MethodRule_RESTRICTS) {
 			if n.services.Witnessing.NoteRestriction() {
 				witnessing.MarkOnlyHere(reply)

@@ -171,6 +171,8 @@ func pebbleOptions(fs vfs.FS, cache *pebble.Cache) *pebble.Options {
 	o.Levels[0].BlockSize = blockBytes // and of the levels below
 	// Tables of one kind that only grows overlap no others, and are moved down the levels instead of being written anew.
 	o.Experimental.SpanPolicyFunc = func(from []byte) (pebble.SpanPolicy, []byte, error) { return pebble.SpanPolicy{}, tableEnd(from), nil }
+	// Pebble's usual scheduler wakes ten times a second, to see whether more compactions may run at once. Here it is always one.
+	o.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	o.TargetFileSizes[0] = tableBytes
 	o.L0CompactionThreshold, o.L0StopWritesThreshold = 8, 24 // twice Pebble's: more random IDs go down at once
 	// Most look-ups by submission ask for an ID that is not there yet.

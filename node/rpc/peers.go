@@ -127,6 +127,7 @@ func (p *Peers) dial(address string, key peerKey, shown func(*tls.ConnectionStat
 		grpc.WithReadBufferSize(0), // TLS has one
 		experimental.WithBufferPool(newFrames()),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
+		grpc.WithIdleTimeout(2 * time.Minute), // each open connection is pinged, and a start opens one to every member
 		// A centre that comes back is reached within a second or two, not after gRPC's default two minutes.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 200 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second},

@@ -29,6 +29,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/host/tick"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/approval"
@@ -376,8 +377,6 @@ func (d *Pipeline) run(ctx context.Context) {
 			<-places
 		})
 	}
-	tick := time.NewTicker(2 * time.Second)
-	defer tick.Stop()
 	for ctx.Err() == nil {
 		if d.dispatch(ctx, places, work) {
 			continue
@@ -385,7 +384,7 @@ func (d *Pipeline) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-d.wake:
-		case <-tick.C:
+		case <-tick.After(2 * time.Second):
 			d.dropIdleFormats()
 		}
 	}

@@ -59,7 +59,7 @@ func New(c Config) *Service { return &Service{c} }
 // Job finds out what a rollback has lost, for as long as the node is restricted.
 func (s *Service) Job() job.Job {
 	return job.Job{
-		Name: "rollback", Every: time.Second, Retry: job.Backoff{First: 2 * time.Second, Max: time.Minute},
+		Name: "rollback", Every: time.Second, Restless: true, Retry: job.Backoff{First: 2 * time.Second, Max: time.Minute},
 		Failure: job.Log(slog.LevelInfo, "what the rollback has lost is not fully known"), Run: job.Plain(s.examine),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/internal/host/tick"
 	"dengbei/node/status/alarm"
 	"dengbei/node/status/message"
 )
@@ -29,6 +30,9 @@ type Job struct {
 	Every time.Duration // from the end of a run to the next, at the latest; 0: time alone starts no run
 	Once  bool          // the job ends with its first success
 
+	// Restless keeps a period of a few seconds while nothing happens at the node. Otherwise it then grows: see [Scheduler.Wake].
+	Restless bool
+
 	// Changed returns a channel that delivers when there is new work. It is called before each run, so no change is missed.
 	Changed func() <-chan struct{}
 	Settle  time.Duration // after a change, so that one run takes the changes that come together
@@ -45,6 +49,14 @@ type Job struct {
 	Gate func(context.Context) // returns when a run may begin; see [Behind]
 
 	Lasts bool // a run waits for work itself, so the scheduler cannot tell whether it is busy
+}
+
+// skippedFor is the pause after a run that [Job.When] has skipped. It does not wake the node between two ticks.
+func (j Job) skippedFor() time.Duration {
+	if j.Every == 0 {
+		return 0
+	}
+	return tick.Align(max(j.Every, time.Second))
 }
 
 // Behind returns jobs whose runs wait at a gate.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/host/tick"
 )
 
 const (
@@ -38,6 +39,7 @@ type Scheduler struct {
 	replaced  error
 	steps     *clockSteps
 	position  func() uint64
+	changes   changes
 
 	mu       sync.Mutex // guards the rest, held for an instant
 	status   map[string]Status
@@ -109,7 +111,7 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 		if j.When != nil && !j.When() {
 			s.update(j.Name, func(st *Status) { st.Skipped = true })
 			s.noteDone(j, position, 0, nil)
-			w.await(ctx, j.Every)
+			w.await(ctx, j.skippedFor())
 			continue
 		}
 		next, err := s.runOnce(ctx, j)
@@ -126,12 +128,19 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 			backoff = j.Retry.after(backoff)
 			next = cmp.Or(next, backoff)
 		}
+		if next == Now { // it has found work, which may give others some
+			s.Wake()
+		}
 		if next > 0 {
 			w.changed = nil // a busy registry must not cut a backoff short
 		} else if w.pause(ctx, j.Pause) {
 			continue
 		}
-		if w.await(ctx, cmp.Or(next, j.Every)) {
+		if next == 0 {
+			next, w.woken = s.period(j)
+			next = tick.Align(next)
+		}
+		if w.await(ctx, next) {
 			backoff = 0
 		}
 	}
@@ -178,6 +187,7 @@ func notAfter(earlier, latest time.Time) time.Time {
 // watcher holds what a job saw before a run.
 type watcher struct {
 	changed <-chan struct{}
+	woken   <-chan struct{} // while the job rests
 	settle  time.Duration
 	isNew   func() bool // polls the version; nil if there is none
 	due     func()      // is told of a change
@@ -232,9 +242,7 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 		due = t.C
 	}
 	if w.isNew != nil {
-		t := time.NewTicker(pollEvery)
-		defer t.Stop()
-		poll = t.C
+		poll = tick.After(pollEvery)
 	}
 	for dueAt := w.steps.now().Add(limit); ; {
 		select {
@@ -246,6 +254,8 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 			}
 		case <-due:
 			return w.isNew != nil && w.isNew()
+		case <-w.woken:
+			return false
 		case <-w.changed:
 			w.due()
 			Sleep(ctx, w.settle)
@@ -254,6 +264,7 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 			if w.isNew() {
 				return true
 			}
+			poll = tick.After(pollEvery)
 		}
 	}
 }

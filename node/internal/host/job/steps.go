@@ -4,11 +4,13 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"dengbei/node/internal/host/tick"
 )
 
 const (
 	// stepPoll is how often the wall clock is read.
-	stepPoll = 250 * time.Millisecond
+	stepPoll = time.Second
 	// minStep is the smallest advance between two readings that counts as a step.
 	minStep = 5 * time.Second
 )
@@ -36,7 +38,7 @@ func (c *clockSteps) stepped() <-chan struct{} {
 // watch looks for steps until ctx ends.
 func (c *clockSteps) watch(ctx context.Context) {
 	for last := c.now(); ctx.Err() == nil; {
-		Sleep(ctx, stepPoll)
+		Sleep(ctx, tick.Align(stepPoll))
 		now := c.now()
 		if now.Sub(last) >= minStep {
 			c.mu.Lock()

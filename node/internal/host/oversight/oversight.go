@@ -19,6 +19,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/forwarded"
+	"dengbei/node/internal/host/tick"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -344,15 +345,13 @@ func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // Run syncs what is written within a second, and writes what was counted, until ctx ends.
 func (o *Oversight) Run(ctx context.Context) {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
 	for seconds := 1; ; seconds++ {
 		select {
 		case <-ctx.Done():
 			o.sum(&o.bursts)
 			o.sum(&o.routine)
 			return
-		case <-ticker.C:
+		case <-tick.After(time.Second):
 		}
 		if seconds%60 == 0 {
 			o.sum(&o.bursts)

@@ -74,7 +74,7 @@ func (s *Sender) Job() job.Job {
 		return job.Job{}
 	}
 	return job.Job{
-		Name: "syslog", Every: time.Second, Retry: job.Backoff{First: time.Second, Max: time.Minute}, Stop: s.disconnect,
+		Name: "syslog", Every: time.Second, Restless: true, Retry: job.Backoff{First: time.Second, Max: time.Minute}, Stop: s.disconnect,
 		Failure: job.Warn("the audit log does not reach its collector"), Run: job.Plain(s.run),
 	}
 }

@@ -21,10 +21,9 @@ type provisional struct {
 	generation uint64
 }
 
-// Active returns the active members.
+// Active returns the active members. The caller may change the slice, but no member.
 func (m *Membership) Active() []*registrypb.Member {
-	members, err := m.state().Members()
-	if err == nil && len(members) > 0 {
+	if members := m.currentRoster().active; len(members) > 0 {
 		return slices.Clone(members)
 	}
 	return slices.Clone(m.initial)

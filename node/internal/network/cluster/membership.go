@@ -25,6 +25,7 @@ type Membership struct {
 	initial []*registrypb.Member
 	state   func() *registry.State
 	raft    atomic.Pointer[consensus.Raft] // nil until it runs
+	roster  atomic.Pointer[roster]
 
 	mu    sync.Mutex // guards the rest, held for an instant
 	at    *registry.State
@@ -69,8 +70,12 @@ type callerKey struct {
 // maxKnown bounds the callers that are remembered.
 const maxKnown = 1 << 14
 
-// Member returns what is known of a server ID, active or revoked.
+// Member returns what is known of a server ID, active or revoked. The caller must not change it.
 func (m *Membership) Member(serverID string) (*registrypb.Member, error) {
+	if active := m.currentRoster().byID[serverID]; active != nil {
+		return active, nil
+	}
+
 	found, err := m.state().MemberByServerID(serverID)
 	if err == nil {
 		return found, nil

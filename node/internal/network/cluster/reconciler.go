@@ -31,7 +31,7 @@ const reconcileEvery = time.Second
 
 func (r *reconciler) job() job.Job {
 	return job.Job{
-		Name: "raft-membership", Delay: reconcileEvery, Every: reconcileEvery, When: r.raft.IsLeader,
+		Name: "raft-membership", Delay: reconcileEvery, Every: reconcileEvery, Restless: true, When: r.raft.IsLeader,
 		Failure: job.Warn("membership not reconciled"), Run: job.Plain(r.reconcile),
 	}
 }

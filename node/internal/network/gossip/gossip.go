@@ -36,7 +36,7 @@ type Timing struct {
 	Rotation       time.Duration // see [Gossip.Rotate]
 }
 
-// WAN is the default: a dead member is noticed within a minute, and a line that stalls for seconds is none.
+// WAN is the default: a line that stalls for seconds is no death. One takes a minute to notice, and up to two among a hundred members.
 func WAN() Timing {
 	return Timing{
 		ProbeInterval: 5 * time.Second, ProbeTimeout: 3 * time.Second, GossipInterval: 500 * time.Millisecond,
@@ -152,6 +152,7 @@ func (g *Gossip) open() error {
 	mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = t.ProbeInterval, t.ProbeTimeout, t.GossipInterval
 	mc.PushPullInterval, mc.TCPTimeout, mc.SuspicionMult = t.PushPull, t.TCP, t.Suspicion
 	mc.GossipToTheDeadTime, mc.DeadNodeReclaimTime = t.ToTheDead, t.Reclaim
+	mc.SuspicionMaxTimeoutMult = 2 // a suspicion that nobody confirms; the default would keep a dead member for six minutes
 	mc.RequireNodeNames = true
 	mc.EnableCompression = false // of messages of some hundred bytes, for which a compressor takes 64 KB each time
 	mc.LogOutput, mc.Logger = nil, g.logger

@@ -2,7 +2,6 @@ package reach
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -28,7 +27,7 @@ func (s *Service) isOutgoingOnly() bool {
 
 func (s *Service) tunnelsJob() job.Job {
 	return job.Job{
-		Name: "tunnels", Changed: s.c.Ledger.Changed, Every: 5 * time.Second, Pause: time.Second, Failure: job.Log(slog.LevelDebug, "no tunnels"),
+		Name: "tunnels", Changed: s.c.Ledger.Changed, Every: 5 * time.Second, Restless: true, Pause: time.Second,
 		Run: job.Plain(func(context.Context) error {
 			s.c.Tunnels.Keep(s.isOutgoingOnly())
 			return nil

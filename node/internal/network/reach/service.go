@@ -103,8 +103,8 @@ func (s *Service) Jobs() []job.Job {
 		every = 5 * time.Second
 	}
 	return []job.Job{
-		{Name: "addresses", Every: every / 3, Run: job.Plain(s.updateAddresses)},
-		{Name: "reachability", Delay: every, Every: every, Run: job.Plain(s.watch)},
+		{Name: "addresses", Every: every / 3, Restless: true, Run: job.Plain(s.updateAddresses)},
+		{Name: "reachability", Delay: every, Every: every, Restless: true, Run: job.Plain(s.watch)},
 		s.tunnelsJob(),
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
+
+	"dengbei/registry"
 )
 
 // A server that was put back cannot ask a member that has joined or moved since. Such a member calls it as soon as its port is open, and a
@@ -76,8 +78,23 @@ func (s *Service) noteContact() {
 	s.expected.end()
 }
 
+// watchedFor is the members for which the watches were begun.
+type watchedFor struct {
+	state  *registry.State
+	roster uint64
+	round  time.Time
+}
+
 // watchConnections has a voter watch its connections to all members, and any other member those to its near witnesses.
 func (s *Service) watchConnections() {
+	// A member's address can change without the registry, which ends its watch or comes to light with the next round.
+	state := s.c.Ledger.State()
+	now := watchedFor{state, state.Roster(), s.lastRound}
+	if hasEnded := s.watchEnded.Swap(false); now == s.watching && !hasEnded {
+		return
+	}
+	s.watching = now
+
 	ids, voters := s.memberIDs()
 	if !slices.Contains(voters, s.c.ServerID) {
 		ids = s.nearWitnesses()
@@ -96,6 +113,8 @@ func (s *Service) watchConnections() {
 
 // callOnReturn exchanges evidence with a member whenever a lost connection is back, until that is closed.
 func (s *Service) callOnReturn(id string, conn *grpc.ClientConn) {
+	defer s.watchEnded.Store(true)
+
 	away := false
 	for s.running.Err() == nil && s.Stopped() == nil && conn.GetState() != connectivity.Shutdown {
 		if !away {

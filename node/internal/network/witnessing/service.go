@@ -70,6 +70,8 @@ type Service struct {
 	storing sync.Mutex // held while the open question is written
 
 	lastRound  time.Time     // of the job alone
+	watching   watchedFor    // likewise
+	watchEnded atomic.Bool   // since the job has last looked
 	offered    atomic.Uint64 // the applied index at that round
 	signedMore atomic.Bool   // since then, with replaced keys
 
@@ -121,7 +123,9 @@ func (s *Service) Close() error {
 
 // Job keeps this server in touch with its witnesses, and opens the gate.
 func (s *Service) Job() job.Job {
-	return job.Job{Name: "witnessing", Every: time.Second, Failure: job.Log(slog.LevelDebug, "the witnesses are asked again"), Run: s.run}
+	return job.Job{
+		Name: "witnessing", Every: time.Second, Restless: true, Failure: job.Log(slog.LevelDebug, "the witnesses are asked again"), Run: s.run,
+	}
 }
 
 func (s *Service) run(ctx context.Context) (next time.Duration, err error) {

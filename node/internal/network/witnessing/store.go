@@ -59,9 +59,12 @@ type witnessed struct {
 
 // store is safe for concurrent use. Reading never waits for the disk.
 type store struct {
-	file    datadir.WatchedFile[witnessed]
-	writing sync.Mutex
-	now     atomic.Pointer[witnessed]
+	file datadir.WatchedFile[witnessed]
+	now  atomic.Pointer[witnessed]
+
+	changing sync.Mutex // held while now is replaced
+	writing  sync.Mutex // held while the file is written; guards written
+	written  *witnessed
 }
 
 func openStore(cfg config.Config, incidents *incident.Reporter) (*store, error) {
@@ -76,11 +79,10 @@ func openStore(cfg config.Config, incidents *incident.Reporter) (*store, error) 
 
 func (s *store) of(serverID string) kept { return s.now.Load().Servers[serverID] }
 
-// change counts for this run even if it cannot be written.
+// change counts for this run even if it cannot be written. Changes that come together share one write: a voter hears from every
+// member at once.
 func (s *store) change(serverID string, f func(*kept)) error {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-
+	s.changing.Lock()
 	k := s.of(serverID)
 	f(&k)
 
@@ -88,6 +90,18 @@ func (s *store) change(serverID string, f func(*kept)) error {
 	maps.Copy(next.Servers, s.now.Load().Servers)
 	next.Servers[serverID] = k
 	s.now.Store(&next)
+	s.changing.Unlock()
 
-	return s.file.Save(next)
+	s.writing.Lock()
+	defer s.writing.Unlock()
+
+	newest := s.now.Load() // which has this change
+	if newest == s.written {
+		return nil
+	}
+	if err := s.file.Save(*newest); err != nil {
+		return err
+	}
+	s.written = newest
+	return nil
 }

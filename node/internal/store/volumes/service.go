@@ -12,6 +12,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/tick"
 )
 
 const (
@@ -68,7 +69,7 @@ func (s *Service) probe(ctx context.Context) {
 				v.probe(&running, !s.set.state.Load().drained(v.Name), s.set.log)
 			}
 		}
-		job.Sleep(ctx, probeEvery)
+		job.Sleep(ctx, tick.Align(probeEvery))
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/internal/host/tick"
 	"dengbei/node/logbook"
 	"dengbei/node/status/message"
 )
@@ -218,14 +219,14 @@ func (v *Voucher) Copy(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := v.cfg.Changed()
 		v.copy(ctx)
-		t := time.NewTimer(retry)
+		t := time.NewTimer(tick.Align(retry))
 		select {
 		case <-ctx.Done():
 		case <-changed:
 		case <-t.C: // for those that did not answer
 		}
 		t.Stop()
-		pause(ctx, time.Second) // a busy registry changes all the time
+		pause(ctx, tick.Align(time.Second)) // a busy registry changes all the time
 	}
 }
 
