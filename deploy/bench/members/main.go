@@ -2,7 +2,7 @@
 // one, how long the network is without a leader when the leader is killed, how long a batch takes to commit, and what leader and members need.
 //
 //	go run ./deploy/bench/members [--quick] [--json] [--members N] [--voters N] [--kills N] [--seconds N] [--timing wan|lan] [--dir DIRECTORY]
-//		[--mbit N] [--off N] [--batches N] [--records N] [--every DURATION]
+//		[--mbit N] [--off N] [--batches N] [--records N] [--every DURATION] [--settle DURATION]
 //
 // With --mbit the leader is behind a line of that rate, and its traffic and one member's are counted. That needs root and iproute2.
 //
@@ -16,6 +16,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"time"
 
@@ -39,6 +40,7 @@ type flags struct {
 	batches int
 	records int
 	every   time.Duration
+	settle  time.Duration
 	timing  string
 	dir     string
 }
@@ -55,6 +57,7 @@ func main() {
 	flag.IntVar(&f.batches, "batches", 0, "how many batches of 64 submissions are registered; by default 20, with --quick 2")
 	flag.IntVar(&f.records, "records", 1, "records in a submission")
 	flag.DurationVar(&f.every, "every", 3*time.Second, "`time` from one batch to the next; 0: no pause")
+	flag.DurationVar(&f.settle, "settle", 0, "`time` for the nodes' first jobs, which are no idle work; by default 150s, with --quick 1s")
 	flag.StringVar(&f.timing, "timing", "wan", "`timing` of the nodes, wan or lan")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the nodes' data; by default a temporary one")
 	process.Main("members", startup.InTempDir(&f, &f.dir, run), nil)
@@ -64,6 +67,7 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	startup.Default(&f.members, f.Quick, 100, 8)
 	startup.Default(&f.seconds, f.Quick, 20, 3)
 	startup.Default(&f.batches, f.Quick, 20, 2)
+	startup.Default(&f.settle, f.Quick, 150*time.Second, time.Second)
 	if f.off < 0 || f.off >= f.members-f.voters || f.batches < 1 {
 		return fmt.Errorf("%d members off and %d batches: want a member without a vote that runs, and a batch", f.off, f.batches)
 	}
@@ -147,7 +151,10 @@ func operate(ctx context.Context, r *report.Report, n *network.Network, f *flags
 			return err
 		}
 	}
-	time.Sleep(time.Duration(f.seconds) * time.Second / 2) // the last member's first jobs are no idle traffic
+	if err := favourVoters(n); err != nil {
+		return err
+	}
+	time.Sleep(f.settle)
 	before, err := n.Elections()
 	if err != nil {
 		return err
@@ -161,6 +168,28 @@ func operate(ctx context.Context, r *report.Report, n *network.Network, f *flags
 	after, err := n.Elections()
 	r.Add(report.Row{Name: "elections while idle or busy", Ours: float64(after - before), Unit: "elections"})
 	return err
+}
+
+// favourVoters gives the members without a vote the lowest priority. Real ones take no processor from a voter.
+func favourVoters(n *network.Network) error {
+	for _, c := range n.Centres {
+		if c.Voter || !c.Running() {
+			continue
+		}
+		threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", c.PID())) // each has its own priority, which later ones inherit
+		if err != nil {
+			return err
+		}
+
+		args := []string{"--priority", "19", "--pid"}
+		for _, thread := range threads {
+			args = append(args, thread.Name())
+		}
+		if out, err := exec.Command("renice", args...).CombinedOutput(); err != nil {
+			return fmt.Errorf("renice %s: %w: %s", c.Code, err, out)
+		}
+	}
+	return nil
 }
 
 // centres takes members divisions, those of a higher level first.

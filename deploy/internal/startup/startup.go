@@ -22,7 +22,7 @@ func InTempDir[F any](flags *F, parent *string, run func(ctx context.Context, fl
 }
 
 // Default sets a flag that is 0 to the size of a full run, or to that of a quick one.
-func Default[T int | int64](value *T, quick bool, fullSize, quickSize T) {
+func Default[T int | ~int64](value *T, quick bool, fullSize, quickSize T) {
 	switch {
 	case *value != 0:
 	case quick:
