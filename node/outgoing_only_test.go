@@ -80,6 +80,9 @@ func TestMembersThatAcceptNoConnection(t *testing.T) {
 	}
 	vote := &nodepb.ChangeVoteRequest{Code: county.cfg.Centre, Voter: true}
 	wantRefusal(t, "a vote", founder.node().services.Cluster.CheckVote(founder.as("operator"), vote), "connection.outgoing_cannot_vote")
+	if due, err := founder.node().services.Cluster.DueVoters(founder.node().services.Cluster.Alive()); err != nil || len(due) > 0 {
+		t.Errorf("the tasks about voters are %v, %v; want none, since no county could vote", due, err)
+	}
 	wantNoRelayForStrangers(t, founder, county)
 
 	// A copy of a running county does not take its tunnel.

@@ -34,7 +34,7 @@ type member struct {
 	Links  []routine.Link
 }
 
-// Away needs both sources: the gossip port may be closed, and without a leader gossip is all there is.
+// Away asks the leader too, whose word this node may not have got yet.
 func (m member) Away() bool { return !m.GetAlive() && !m.Health.GetHealthy() }
 
 // Role is a code of the family "role".
@@ -85,7 +85,7 @@ func (c *console) network(v *visit) error {
 		m := member{MemberStatus: status}
 		m.Health = find(p.Health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() })
 		vote, removal := "members/promote", "members/remove"
-		if m.BeingReplaced() {
+		if m.BeingReplaced() || m.GetMember().GetOutgoingOnly() {
 			vote = ""
 		} else if m.GetMember().GetVoter() {
 			vote, p.Voters = "members/demote", p.Voters+1

@@ -31,7 +31,7 @@ func (s *Service) DueVoters(online []string) ([]*nodepb.DueItem, error) {
 	for _, m := range members {
 		if m.GetVoter() {
 			voters++
-		} else if m.GetDrainingSinceMillis() == 0 {
+		} else if m.GetDrainingSinceMillis() == 0 && !m.GetOutgoingOnly() {
 			candidates = append(candidates, m)
 		}
 	}
