@@ -15,7 +15,7 @@ func TestOverdueJobsRunAfterSuspension(t *testing.T) {
 		var suspended atomic.Int64
 		b.steps.now = func() time.Time { return time.Now().Add(time.Duration(suspended.Load())) }
 		for _, at := range []time.Duration{10, 20, 30, 40} {
-			time.AfterFunc(at*second, func() { suspended.Add(int64(40 * time.Minute)) })
+			time.AfterFunc(at*second-second/2, func() { suspended.Add(int64(40 * time.Minute)) })
 		}
 		var runs []time.Duration
 		b.runFor(t, time.Minute, Job{Name: "hourly", Delay: time.Hour, Every: time.Hour, Run: Plain(func(context.Context) error {
