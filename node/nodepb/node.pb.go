@@ -510,8 +510,11 @@ type EnrolReply struct {
 	GossipKey           []byte                 `protobuf:"bytes,7,opt,name=gossip_key,json=gossipKey,proto3" json:"gossip_key,omitempty"`
 	Members             []*registrypb.Member   `protobuf:"bytes,8,rep,name=members,proto3" json:"members,omitempty"`
 	Origin              string                 `protobuf:"bytes,9,opt,name=origin,proto3" json:"origin,omitempty"` // name of the transparency log
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Only in the data directory, by which a repeated command knows its own work:
+	TokenSha256    []byte  `protobuf:"bytes,30,opt,name=token_sha256,json=tokenSha256,proto3" json:"token_sha256,omitempty"`                 // of the token with which this server has enrolled
+	FoundingQuorum *uint32 `protobuf:"varint,31,opt,name=founding_quorum,json=foundingQuorum,proto3,oneof" json:"founding_quorum,omitempty"` // that was asked for when this server founded the network
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *EnrolReply) Reset() {
@@ -598,6 +601,20 @@ func (x *EnrolReply) GetOrigin() string {
 		return x.Origin
 	}
 	return ""
+}
+
+func (x *EnrolReply) GetTokenSha256() []byte {
+	if x != nil {
+		return x.TokenSha256
+	}
+	return nil
+}
+
+func (x *EnrolReply) GetFoundingQuorum() uint32 {
+	if x != nil && x.FoundingQuorum != nil {
+		return *x.FoundingQuorum
+	}
+	return 0
 }
 
 type InviteRequest struct {
@@ -1501,7 +1518,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline, recoverability, voters; to a unit also signature, approval, certificate, blocked, purged, destroyed, same_file
+	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline, recoverability, voters, region; to a unit also signature, approval, certificate, blocked, purged, destroyed, same_file
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string         `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32         `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -1763,6 +1780,7 @@ func (x *PutAgreementRequest) GetMutual() bool {
 type PutAgreementReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Agreement     *registrypb.Agreement  `protobuf:"bytes,1,opt,name=agreement,proto3" json:"agreement,omitempty"` // as it stands now
+	Opposite      *registrypb.Agreement  `protobuf:"bytes,2,opt,name=opposite,proto3" json:"opposite,omitempty"`   // likewise, of a mutual one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1804,6 +1822,57 @@ func (x *PutAgreementReply) GetAgreement() *registrypb.Agreement {
 	return nil
 }
 
+func (x *PutAgreementReply) GetOpposite() *registrypb.Agreement {
+	if x != nil {
+		return x.Opposite
+	}
+	return nil
+}
+
+type AcceptAgreementsRequest struct {
+	state         protoimpl.MessageState  `protogen:"open.v1"`
+	Agreements    []*registrypb.Agreement `protobuf:"bytes,1,rep,name=agreements,proto3" json:"agreements,omitempty"` // with their terms, as Agreements gives them; none that amends another
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptAgreementsRequest) Reset() {
+	*x = AcceptAgreementsRequest{}
+	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptAgreementsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptAgreementsRequest) ProtoMessage() {}
+
+func (x *AcceptAgreementsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptAgreementsRequest.ProtoReflect.Descriptor instead.
+func (*AcceptAgreementsRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *AcceptAgreementsRequest) GetAgreements() []*registrypb.Agreement {
+	if x != nil {
+		return x.Agreements
+	}
+	return nil
+}
+
 type AgreementsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Level         ReadLevel              `protobuf:"varint,1,opt,name=level,proto3,enum=dengbei.node.v1.ReadLevel" json:"level,omitempty"`
@@ -1813,7 +1882,7 @@ type AgreementsRequest struct {
 
 func (x *AgreementsRequest) Reset() {
 	*x = AgreementsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	mi := &file_node_nodepb_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +1894,7 @@ func (x *AgreementsRequest) String() string {
 func (*AgreementsRequest) ProtoMessage() {}
 
 func (x *AgreementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	mi := &file_node_nodepb_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +1907,7 @@ func (x *AgreementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgreementsRequest.ProtoReflect.Descriptor instead.
 func (*AgreementsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AgreementsRequest) GetLevel() ReadLevel {
@@ -1857,7 +1926,7 @@ type AgreementsReply struct {
 
 func (x *AgreementsReply) Reset() {
 	*x = AgreementsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[26]
+	mi := &file_node_nodepb_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1869,7 +1938,7 @@ func (x *AgreementsReply) String() string {
 func (*AgreementsReply) ProtoMessage() {}
 
 func (x *AgreementsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[26]
+	mi := &file_node_nodepb_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1882,7 +1951,7 @@ func (x *AgreementsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgreementsReply.ProtoReflect.Descriptor instead.
 func (*AgreementsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AgreementsReply) GetAgreements() []*registrypb.Agreement {
@@ -1913,7 +1982,7 @@ type AddRegistrantRequest struct {
 
 func (x *AddRegistrantRequest) Reset() {
 	*x = AddRegistrantRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[27]
+	mi := &file_node_nodepb_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1925,7 +1994,7 @@ func (x *AddRegistrantRequest) String() string {
 func (*AddRegistrantRequest) ProtoMessage() {}
 
 func (x *AddRegistrantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[27]
+	mi := &file_node_nodepb_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1938,7 +2007,7 @@ func (x *AddRegistrantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegistrantRequest.ProtoReflect.Descriptor instead.
 func (*AddRegistrantRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AddRegistrantRequest) GetId() string {
@@ -2035,7 +2104,7 @@ type AddRegistrantReply struct {
 
 func (x *AddRegistrantReply) Reset() {
 	*x = AddRegistrantReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[28]
+	mi := &file_node_nodepb_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2047,7 +2116,7 @@ func (x *AddRegistrantReply) String() string {
 func (*AddRegistrantReply) ProtoMessage() {}
 
 func (x *AddRegistrantReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[28]
+	mi := &file_node_nodepb_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2129,7 @@ func (x *AddRegistrantReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegistrantReply.ProtoReflect.Descriptor instead.
 func (*AddRegistrantReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AddRegistrantReply) GetCertificate() []byte {
@@ -2090,7 +2159,7 @@ type AutoApproveRequest struct {
 
 func (x *AutoApproveRequest) Reset() {
 	*x = AutoApproveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[29]
+	mi := &file_node_nodepb_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +2171,7 @@ func (x *AutoApproveRequest) String() string {
 func (*AutoApproveRequest) ProtoMessage() {}
 
 func (x *AutoApproveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[29]
+	mi := &file_node_nodepb_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +2184,7 @@ func (x *AutoApproveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApproveRequest.ProtoReflect.Descriptor instead.
 func (*AutoApproveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AutoApproveRequest) GetName() string {
@@ -2163,7 +2232,7 @@ type AutoApproveReply struct {
 
 func (x *AutoApproveReply) Reset() {
 	*x = AutoApproveReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[30]
+	mi := &file_node_nodepb_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2244,7 @@ func (x *AutoApproveReply) String() string {
 func (*AutoApproveReply) ProtoMessage() {}
 
 func (x *AutoApproveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[30]
+	mi := &file_node_nodepb_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2257,7 @@ func (x *AutoApproveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApproveReply.ProtoReflect.Descriptor instead.
 func (*AutoApproveReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AutoApproveReply) GetAuthority() string {
@@ -2213,7 +2282,7 @@ type RotateRequest struct {
 
 func (x *RotateRequest) Reset() {
 	*x = RotateRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[31]
+	mi := &file_node_nodepb_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2294,7 @@ func (x *RotateRequest) String() string {
 func (*RotateRequest) ProtoMessage() {}
 
 func (x *RotateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[31]
+	mi := &file_node_nodepb_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2307,7 @@ func (x *RotateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateRequest.ProtoReflect.Descriptor instead.
 func (*RotateRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{32}
 }
 
 type RotateCARequest struct {
@@ -2250,7 +2319,7 @@ type RotateCARequest struct {
 
 func (x *RotateCARequest) Reset() {
 	*x = RotateCARequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[32]
+	mi := &file_node_nodepb_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2262,7 +2331,7 @@ func (x *RotateCARequest) String() string {
 func (*RotateCARequest) ProtoMessage() {}
 
 func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[32]
+	mi := &file_node_nodepb_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2275,7 +2344,7 @@ func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCARequest.ProtoReflect.Descriptor instead.
 func (*RotateCARequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{32}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RotateCARequest) GetFingerprint() string {
@@ -2295,7 +2364,7 @@ type RotateReply struct {
 
 func (x *RotateReply) Reset() {
 	*x = RotateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[33]
+	mi := &file_node_nodepb_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2376,7 @@ func (x *RotateReply) String() string {
 func (*RotateReply) ProtoMessage() {}
 
 func (x *RotateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[33]
+	mi := &file_node_nodepb_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2389,7 @@ func (x *RotateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateReply.ProtoReflect.Descriptor instead.
 func (*RotateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{33}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RotateReply) GetGeneration() uint64 {
@@ -2345,7 +2414,7 @@ type GossipKeyRequest struct {
 
 func (x *GossipKeyRequest) Reset() {
 	*x = GossipKeyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[34]
+	mi := &file_node_nodepb_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2426,7 @@ func (x *GossipKeyRequest) String() string {
 func (*GossipKeyRequest) ProtoMessage() {}
 
 func (x *GossipKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[34]
+	mi := &file_node_nodepb_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2439,7 @@ func (x *GossipKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKeyRequest.ProtoReflect.Descriptor instead.
 func (*GossipKeyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{34}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{35}
 }
 
 type GossipKeyReply struct {
@@ -2382,7 +2451,7 @@ type GossipKeyReply struct {
 
 func (x *GossipKeyReply) Reset() {
 	*x = GossipKeyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[35]
+	mi := &file_node_nodepb_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2463,7 @@ func (x *GossipKeyReply) String() string {
 func (*GossipKeyReply) ProtoMessage() {}
 
 func (x *GossipKeyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[35]
+	mi := &file_node_nodepb_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2476,7 @@ func (x *GossipKeyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKeyReply.ProtoReflect.Descriptor instead.
 func (*GossipKeyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{35}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GossipKeyReply) GetKey() []byte {
@@ -2430,7 +2499,7 @@ type IssueRequest struct {
 
 func (x *IssueRequest) Reset() {
 	*x = IssueRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[36]
+	mi := &file_node_nodepb_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2442,7 +2511,7 @@ func (x *IssueRequest) String() string {
 func (*IssueRequest) ProtoMessage() {}
 
 func (x *IssueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[36]
+	mi := &file_node_nodepb_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2455,7 +2524,7 @@ func (x *IssueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueRequest.ProtoReflect.Descriptor instead.
 func (*IssueRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{36}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *IssueRequest) GetCsr() []byte {
@@ -2496,7 +2565,7 @@ type IssueReply struct {
 
 func (x *IssueReply) Reset() {
 	*x = IssueReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[37]
+	mi := &file_node_nodepb_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2508,7 +2577,7 @@ func (x *IssueReply) String() string {
 func (*IssueReply) ProtoMessage() {}
 
 func (x *IssueReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[37]
+	mi := &file_node_nodepb_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2521,7 +2590,7 @@ func (x *IssueReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueReply.ProtoReflect.Descriptor instead.
 func (*IssueReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{37}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *IssueReply) GetCertificate() []byte {
@@ -2547,7 +2616,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[38]
+	mi := &file_node_nodepb_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2559,7 +2628,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[38]
+	mi := &file_node_nodepb_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2572,7 +2641,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{38}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2592,7 +2661,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[39]
+	mi := &file_node_nodepb_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2673,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[39]
+	mi := &file_node_nodepb_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2686,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{39}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2643,7 +2712,7 @@ type PolicyRequest struct {
 
 func (x *PolicyRequest) Reset() {
 	*x = PolicyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[40]
+	mi := &file_node_nodepb_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2724,7 @@ func (x *PolicyRequest) String() string {
 func (*PolicyRequest) ProtoMessage() {}
 
 func (x *PolicyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[40]
+	mi := &file_node_nodepb_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2668,7 +2737,7 @@ func (x *PolicyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyRequest.ProtoReflect.Descriptor instead.
 func (*PolicyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{40}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PolicyRequest) GetNumber() string {
@@ -2687,7 +2756,7 @@ type PolicyReply struct {
 
 func (x *PolicyReply) Reset() {
 	*x = PolicyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[41]
+	mi := &file_node_nodepb_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2768,7 @@ func (x *PolicyReply) String() string {
 func (*PolicyReply) ProtoMessage() {}
 
 func (x *PolicyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[41]
+	mi := &file_node_nodepb_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2781,7 @@ func (x *PolicyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyReply.ProtoReflect.Descriptor instead.
 func (*PolicyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{41}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PolicyReply) GetPolicy() []byte {
@@ -2730,7 +2799,7 @@ type PolicyHistoryRequest struct {
 
 func (x *PolicyHistoryRequest) Reset() {
 	*x = PolicyHistoryRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[42]
+	mi := &file_node_nodepb_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2742,7 +2811,7 @@ func (x *PolicyHistoryRequest) String() string {
 func (*PolicyHistoryRequest) ProtoMessage() {}
 
 func (x *PolicyHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[42]
+	mi := &file_node_nodepb_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2755,7 +2824,7 @@ func (x *PolicyHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyHistoryRequest.ProtoReflect.Descriptor instead.
 func (*PolicyHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{42}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{43}
 }
 
 type PolicyHistoryReply struct {
@@ -2767,7 +2836,7 @@ type PolicyHistoryReply struct {
 
 func (x *PolicyHistoryReply) Reset() {
 	*x = PolicyHistoryReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[43]
+	mi := &file_node_nodepb_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2848,7 @@ func (x *PolicyHistoryReply) String() string {
 func (*PolicyHistoryReply) ProtoMessage() {}
 
 func (x *PolicyHistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[43]
+	mi := &file_node_nodepb_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2861,7 @@ func (x *PolicyHistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyHistoryReply.ProtoReflect.Descriptor instead.
 func (*PolicyHistoryReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{43}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PolicyHistoryReply) GetData() []byte {
@@ -2810,7 +2879,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[44]
+	mi := &file_node_nodepb_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +2891,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[44]
+	mi := &file_node_nodepb_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +2904,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{44}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{45}
 }
 
 type RotateKeysReply struct {
@@ -2848,7 +2917,7 @@ type RotateKeysReply struct {
 
 func (x *RotateKeysReply) Reset() {
 	*x = RotateKeysReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[45]
+	mi := &file_node_nodepb_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +2929,7 @@ func (x *RotateKeysReply) String() string {
 func (*RotateKeysReply) ProtoMessage() {}
 
 func (x *RotateKeysReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[45]
+	mi := &file_node_nodepb_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +2942,7 @@ func (x *RotateKeysReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysReply.ProtoReflect.Descriptor instead.
 func (*RotateKeysReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{45}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RotateKeysReply) GetCosignerVkey() string {
@@ -2898,7 +2967,7 @@ type RotateLogKeyRequest struct {
 
 func (x *RotateLogKeyRequest) Reset() {
 	*x = RotateLogKeyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[46]
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2910,7 +2979,7 @@ func (x *RotateLogKeyRequest) String() string {
 func (*RotateLogKeyRequest) ProtoMessage() {}
 
 func (x *RotateLogKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[46]
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2923,7 +2992,7 @@ func (x *RotateLogKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKeyRequest.ProtoReflect.Descriptor instead.
 func (*RotateLogKeyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{46}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
 }
 
 type RotateLogKeyReply struct {
@@ -2935,7 +3004,7 @@ type RotateLogKeyReply struct {
 
 func (x *RotateLogKeyReply) Reset() {
 	*x = RotateLogKeyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3016,7 @@ func (x *RotateLogKeyReply) String() string {
 func (*RotateLogKeyReply) ProtoMessage() {}
 
 func (x *RotateLogKeyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3029,7 @@ func (x *RotateLogKeyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKeyReply.ProtoReflect.Descriptor instead.
 func (*RotateLogKeyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RotateLogKeyReply) GetVkey() string {
@@ -2986,7 +3055,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2998,7 +3067,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3011,7 +3080,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SubmitRequest) GetPart() isSubmitRequest_Part {
@@ -3115,7 +3184,7 @@ type Continuation struct {
 
 func (x *Continuation) Reset() {
 	*x = Continuation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +3196,7 @@ func (x *Continuation) String() string {
 func (*Continuation) ProtoMessage() {}
 
 func (x *Continuation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3209,7 @@ func (x *Continuation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Continuation.ProtoReflect.Descriptor instead.
 func (*Continuation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Continuation) GetSubmission() string {
@@ -3201,7 +3270,7 @@ type BroughtCarrier struct {
 
 func (x *BroughtCarrier) Reset() {
 	*x = BroughtCarrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3213,7 +3282,7 @@ func (x *BroughtCarrier) String() string {
 func (*BroughtCarrier) ProtoMessage() {}
 
 func (x *BroughtCarrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3226,7 +3295,7 @@ func (x *BroughtCarrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroughtCarrier.ProtoReflect.Descriptor instead.
 func (*BroughtCarrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BroughtCarrier) GetLabel() string {
@@ -3285,7 +3354,7 @@ type Announcement struct {
 
 func (x *Announcement) Reset() {
 	*x = Announcement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3366,7 @@ func (x *Announcement) String() string {
 func (*Announcement) ProtoMessage() {}
 
 func (x *Announcement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3379,7 @@ func (x *Announcement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcement.ProtoReflect.Descriptor instead.
 func (*Announcement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Announcement) GetSubmission() []byte {
@@ -3366,7 +3435,7 @@ type FileData struct {
 
 func (x *FileData) Reset() {
 	*x = FileData{}
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +3447,7 @@ func (x *FileData) String() string {
 func (*FileData) ProtoMessage() {}
 
 func (x *FileData) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +3460,7 @@ func (x *FileData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileData.ProtoReflect.Descriptor instead.
 func (*FileData) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FileData) GetRecord() uint32 {
@@ -3452,7 +3521,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3464,7 +3533,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3477,7 +3546,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SubmitReply) GetId() string {
@@ -3550,7 +3619,7 @@ type Chunking struct {
 
 func (x *Chunking) Reset() {
 	*x = Chunking{}
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3631,7 @@ func (x *Chunking) String() string {
 func (*Chunking) ProtoMessage() {}
 
 func (x *Chunking) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3644,7 @@ func (x *Chunking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunking.ProtoReflect.Descriptor instead.
 func (*Chunking) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Chunking) GetPolynomial() uint64 {
@@ -3624,7 +3693,7 @@ type ChunkList struct {
 
 func (x *ChunkList) Reset() {
 	*x = ChunkList{}
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3636,7 +3705,7 @@ func (x *ChunkList) String() string {
 func (*ChunkList) ProtoMessage() {}
 
 func (x *ChunkList) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3649,7 +3718,7 @@ func (x *ChunkList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkList.ProtoReflect.Descriptor instead.
 func (*ChunkList) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ChunkList) GetSha256() []byte {
@@ -3675,7 +3744,7 @@ type ChunksWanted struct {
 
 func (x *ChunksWanted) Reset() {
 	*x = ChunksWanted{}
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3687,7 +3756,7 @@ func (x *ChunksWanted) String() string {
 func (*ChunksWanted) ProtoMessage() {}
 
 func (x *ChunksWanted) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3700,7 +3769,7 @@ func (x *ChunksWanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunksWanted.ProtoReflect.Descriptor instead.
 func (*ChunksWanted) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ChunksWanted) GetBitmap() []byte {
@@ -3724,7 +3793,7 @@ type Lacking struct {
 
 func (x *Lacking) Reset() {
 	*x = Lacking{}
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3736,7 +3805,7 @@ func (x *Lacking) String() string {
 func (*Lacking) ProtoMessage() {}
 
 func (x *Lacking) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3749,7 +3818,7 @@ func (x *Lacking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lacking.ProtoReflect.Descriptor instead.
 func (*Lacking) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Lacking) GetFiles() []*LackingFile {
@@ -3801,7 +3870,7 @@ type LackingFile struct {
 
 func (x *LackingFile) Reset() {
 	*x = LackingFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +3882,7 @@ func (x *LackingFile) String() string {
 func (*LackingFile) ProtoMessage() {}
 
 func (x *LackingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +3895,7 @@ func (x *LackingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LackingFile.ProtoReflect.Descriptor instead.
 func (*LackingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *LackingFile) GetRecord() uint32 {
@@ -3886,7 +3955,7 @@ type Wanted struct {
 
 func (x *Wanted) Reset() {
 	*x = Wanted{}
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3898,7 +3967,7 @@ func (x *Wanted) String() string {
 func (*Wanted) ProtoMessage() {}
 
 func (x *Wanted) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3911,7 +3980,7 @@ func (x *Wanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wanted.ProtoReflect.Descriptor instead.
 func (*Wanted) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Wanted) GetDescription() uint64 {
@@ -3973,7 +4042,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3985,7 +4054,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3998,7 +4067,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Receipt) GetSubmission() string {
@@ -4109,7 +4178,7 @@ type Submission struct {
 
 func (x *Submission) Reset() {
 	*x = Submission{}
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4121,7 +4190,7 @@ func (x *Submission) String() string {
 func (*Submission) ProtoMessage() {}
 
 func (x *Submission) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4134,7 +4203,7 @@ func (x *Submission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submission.ProtoReflect.Descriptor instead.
 func (*Submission) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Submission) GetId() string {
@@ -4458,7 +4527,7 @@ type Outstanding struct {
 
 func (x *Outstanding) Reset() {
 	*x = Outstanding{}
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4470,7 +4539,7 @@ func (x *Outstanding) String() string {
 func (*Outstanding) ProtoMessage() {}
 
 func (x *Outstanding) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4483,7 +4552,7 @@ func (x *Outstanding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outstanding.ProtoReflect.Descriptor instead.
 func (*Outstanding) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Outstanding) GetFiles() uint64 {
@@ -4527,7 +4596,7 @@ type RegisteredHandover struct {
 
 func (x *RegisteredHandover) Reset() {
 	*x = RegisteredHandover{}
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4539,7 +4608,7 @@ func (x *RegisteredHandover) String() string {
 func (*RegisteredHandover) ProtoMessage() {}
 
 func (x *RegisteredHandover) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4552,7 +4621,7 @@ func (x *RegisteredHandover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisteredHandover.ProtoReflect.Descriptor instead.
 func (*RegisteredHandover) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RegisteredHandover) GetLater() []*LaterEvent {
@@ -4602,7 +4671,7 @@ type SubmittedPackage struct {
 
 func (x *SubmittedPackage) Reset() {
 	*x = SubmittedPackage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4614,7 +4683,7 @@ func (x *SubmittedPackage) String() string {
 func (*SubmittedPackage) ProtoMessage() {}
 
 func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4627,7 +4696,7 @@ func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedPackage.ProtoReflect.Descriptor instead.
 func (*SubmittedPackage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SubmittedPackage) GetTitle() string {
@@ -4710,7 +4779,7 @@ type MetadataElement struct {
 
 func (x *MetadataElement) Reset() {
 	*x = MetadataElement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +4791,7 @@ func (x *MetadataElement) String() string {
 func (*MetadataElement) ProtoMessage() {}
 
 func (x *MetadataElement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +4804,7 @@ func (x *MetadataElement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetadataElement.ProtoReflect.Descriptor instead.
 func (*MetadataElement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *MetadataElement) GetName() string {
@@ -4771,7 +4840,7 @@ type ListSubmissionsRequest struct {
 
 func (x *ListSubmissionsRequest) Reset() {
 	*x = ListSubmissionsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +4852,7 @@ func (x *ListSubmissionsRequest) String() string {
 func (*ListSubmissionsRequest) ProtoMessage() {}
 
 func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +4865,7 @@ func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListSubmissionsRequest) GetState() string {
@@ -4872,7 +4941,7 @@ type ListSubmissionsReply struct {
 
 func (x *ListSubmissionsReply) Reset() {
 	*x = ListSubmissionsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4884,7 +4953,7 @@ func (x *ListSubmissionsReply) String() string {
 func (*ListSubmissionsReply) ProtoMessage() {}
 
 func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4897,7 +4966,7 @@ func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsReply.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ListSubmissionsReply) GetSubmissions() []*Submission {
@@ -4926,7 +4995,7 @@ type ShowSubmissionRequest struct {
 
 func (x *ShowSubmissionRequest) Reset() {
 	*x = ShowSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4938,7 +5007,7 @@ func (x *ShowSubmissionRequest) String() string {
 func (*ShowSubmissionRequest) ProtoMessage() {}
 
 func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4951,7 +5020,7 @@ func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*ShowSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ShowSubmissionRequest) GetId() string {
@@ -4991,7 +5060,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5072,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5085,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReportReply) GetReport() []byte {
@@ -5037,7 +5106,7 @@ type WatchSubmissionRequest struct {
 
 func (x *WatchSubmissionRequest) Reset() {
 	*x = WatchSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5049,7 +5118,7 @@ func (x *WatchSubmissionRequest) String() string {
 func (*WatchSubmissionRequest) ProtoMessage() {}
 
 func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5062,7 +5131,7 @@ func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*WatchSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *WatchSubmissionRequest) GetId() string {
@@ -5098,7 +5167,7 @@ type UnsettledCheck struct {
 
 func (x *UnsettledCheck) Reset() {
 	*x = UnsettledCheck{}
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5110,7 +5179,7 @@ func (x *UnsettledCheck) String() string {
 func (*UnsettledCheck) ProtoMessage() {}
 
 func (x *UnsettledCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5123,7 +5192,7 @@ func (x *UnsettledCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsettledCheck.ProtoReflect.Descriptor instead.
 func (*UnsettledCheck) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *UnsettledCheck) GetItem() string {
@@ -5161,7 +5230,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5173,7 +5242,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5186,7 +5255,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DecideRequest) GetId() string {
@@ -5245,7 +5314,7 @@ type ConfirmRequest struct {
 
 func (x *ConfirmRequest) Reset() {
 	*x = ConfirmRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5326,7 @@ func (x *ConfirmRequest) String() string {
 func (*ConfirmRequest) ProtoMessage() {}
 
 func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5339,7 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ConfirmRequest) GetId() string {
@@ -5339,7 +5408,7 @@ type ListRecordsRequest struct {
 
 func (x *ListRecordsRequest) Reset() {
 	*x = ListRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5351,7 +5420,7 @@ func (x *ListRecordsRequest) String() string {
 func (*ListRecordsRequest) ProtoMessage() {}
 
 func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5364,7 +5433,7 @@ func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ListRecordsRequest) GetAuthority() string {
@@ -5490,7 +5559,7 @@ type ListRecordsReply struct {
 
 func (x *ListRecordsReply) Reset() {
 	*x = ListRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5502,7 +5571,7 @@ func (x *ListRecordsReply) String() string {
 func (*ListRecordsReply) ProtoMessage() {}
 
 func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5515,7 +5584,7 @@ func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsReply.ProtoReflect.Descriptor instead.
 func (*ListRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ListRecordsReply) GetRecords() []*Record {
@@ -5547,7 +5616,7 @@ type FormatsRequest struct {
 
 func (x *FormatsRequest) Reset() {
 	*x = FormatsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5559,7 +5628,7 @@ func (x *FormatsRequest) String() string {
 func (*FormatsRequest) ProtoMessage() {}
 
 func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +5641,7 @@ func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsRequest.ProtoReflect.Descriptor instead.
 func (*FormatsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
 }
 
 type FormatsReply struct {
@@ -5585,7 +5654,7 @@ type FormatsReply struct {
 
 func (x *FormatsReply) Reset() {
 	*x = FormatsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5597,7 +5666,7 @@ func (x *FormatsReply) String() string {
 func (*FormatsReply) ProtoMessage() {}
 
 func (x *FormatsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5610,7 +5679,7 @@ func (x *FormatsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsReply.ProtoReflect.Descriptor instead.
 func (*FormatsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *FormatsReply) GetFormats() []*StoredFormat {
@@ -5640,7 +5709,7 @@ type StoredFormat struct {
 
 func (x *StoredFormat) Reset() {
 	*x = StoredFormat{}
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5721,7 @@ func (x *StoredFormat) String() string {
 func (*StoredFormat) ProtoMessage() {}
 
 func (x *StoredFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +5734,7 @@ func (x *StoredFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFormat.ProtoReflect.Descriptor instead.
 func (*StoredFormat) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *StoredFormat) GetId() string {
@@ -5717,7 +5786,7 @@ type ShowRecordRequest struct {
 
 func (x *ShowRecordRequest) Reset() {
 	*x = ShowRecordRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5729,7 +5798,7 @@ func (x *ShowRecordRequest) String() string {
 func (*ShowRecordRequest) ProtoMessage() {}
 
 func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5742,7 +5811,7 @@ func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRecordRequest.ProtoReflect.Descriptor instead.
 func (*ShowRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ShowRecordRequest) GetNumber() string {
@@ -5818,7 +5887,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5830,7 +5899,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5843,7 +5912,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Record) GetRecord() *registrypb.Record {
@@ -6024,7 +6093,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6036,7 +6105,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6049,7 +6118,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -6122,7 +6191,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6134,7 +6203,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6147,7 +6216,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -6195,7 +6264,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6207,7 +6276,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6220,7 +6289,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -6247,7 +6316,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6259,7 +6328,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6272,7 +6341,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -6299,7 +6368,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6311,7 +6380,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6324,7 +6393,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -6350,7 +6419,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6362,7 +6431,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6375,7 +6444,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -6394,7 +6463,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6406,7 +6475,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6419,7 +6488,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -6441,7 +6510,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6453,7 +6522,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6466,7 +6535,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -6508,7 +6577,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6520,7 +6589,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6533,7 +6602,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -6573,7 +6642,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6585,7 +6654,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6598,7 +6667,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -6669,7 +6738,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6681,7 +6750,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6694,7 +6763,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Version) GetNumber() string {
@@ -6732,7 +6801,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6744,7 +6813,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +6826,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Copy) GetCentre() string {
@@ -6823,7 +6892,7 @@ type CertificateReply struct {
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6835,7 +6904,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6848,7 +6917,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -6952,7 +7021,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6964,7 +7033,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6977,7 +7046,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -7005,7 +7074,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7017,7 +7086,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7030,7 +7099,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -7070,7 +7139,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7082,7 +7151,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7095,7 +7164,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -7165,7 +7234,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7177,7 +7246,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7190,7 +7259,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -7227,7 +7296,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7239,7 +7308,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7252,7 +7321,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -7300,7 +7369,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7312,7 +7381,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7325,7 +7394,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -7355,7 +7424,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7367,7 +7436,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7380,7 +7449,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -7435,7 +7504,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7447,7 +7516,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7460,7 +7529,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Tally) GetCode() string {
@@ -7537,7 +7606,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7549,7 +7618,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7562,7 +7631,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -7602,7 +7671,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7614,7 +7683,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7627,7 +7696,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Target) GetName() string {
@@ -7695,7 +7764,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +7776,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +7789,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Question) GetAsker() string {
@@ -7782,7 +7851,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7794,7 +7863,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7807,7 +7876,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -7841,7 +7910,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7853,7 +7922,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7866,7 +7935,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Verification) GetId() string {
@@ -7945,7 +8014,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7957,7 +8026,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7970,7 +8039,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -8018,7 +8087,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8030,7 +8099,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8043,7 +8112,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -8069,7 +8138,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8081,7 +8150,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8094,7 +8163,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -8114,7 +8183,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8126,7 +8195,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8139,7 +8208,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -8165,7 +8234,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8177,7 +8246,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8190,7 +8259,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -8209,7 +8278,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8221,7 +8290,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8234,7 +8303,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -8252,7 +8321,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8264,7 +8333,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8277,7 +8346,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 type ListHoldersReply struct {
@@ -8289,7 +8358,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8301,7 +8370,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8314,7 +8383,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -8343,7 +8412,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8355,7 +8424,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8368,7 +8437,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Holder) GetRepository() string {
@@ -8463,7 +8532,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8475,7 +8544,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8488,7 +8557,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Repository) GetId() string {
@@ -8599,7 +8668,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8611,7 +8680,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8624,7 +8693,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Healed) GetFile() string {
@@ -8651,7 +8720,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8663,7 +8732,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8676,7 +8745,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -8703,7 +8772,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8715,7 +8784,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8728,7 +8797,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -8754,7 +8823,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8766,7 +8835,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8779,7 +8848,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -8799,7 +8868,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8811,7 +8880,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8824,7 +8893,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -8850,7 +8919,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8862,7 +8931,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8875,7 +8944,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -8895,7 +8964,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8907,7 +8976,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8920,7 +8989,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -8947,7 +9016,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8959,7 +9028,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8972,7 +9041,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -9001,7 +9070,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9013,7 +9082,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9026,7 +9095,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -9081,7 +9150,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9093,7 +9162,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9106,7 +9175,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -9232,7 +9301,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9244,7 +9313,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9257,7 +9326,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -9290,7 +9359,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9302,7 +9371,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9315,7 +9384,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -9337,7 +9406,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9349,7 +9418,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9362,7 +9431,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -9401,7 +9470,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9413,7 +9482,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9426,7 +9495,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 type ListCarriersReply struct {
@@ -9442,7 +9511,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9454,7 +9523,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9467,7 +9536,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -9529,7 +9598,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9541,7 +9610,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9554,7 +9623,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -9674,7 +9743,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9686,7 +9755,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9699,7 +9768,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -9738,7 +9807,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9750,7 +9819,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9763,7 +9832,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -9821,7 +9890,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9833,7 +9902,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9846,7 +9915,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -9899,7 +9968,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9911,7 +9980,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9924,7 +9993,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -10009,7 +10078,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10021,7 +10090,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10034,7 +10103,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -10070,7 +10139,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10082,7 +10151,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10095,7 +10164,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -10137,7 +10206,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10149,7 +10218,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10162,7 +10231,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -10197,7 +10266,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10209,7 +10278,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10222,7 +10291,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -10253,7 +10322,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10265,7 +10334,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10278,7 +10347,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -10332,7 +10401,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10344,7 +10413,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10357,7 +10426,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -10378,7 +10447,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10390,7 +10459,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10403,7 +10472,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -10442,7 +10511,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10454,7 +10523,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10467,7 +10536,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Outcome) GetReason() string {
@@ -10522,7 +10591,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10534,7 +10603,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10547,7 +10616,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -10572,7 +10641,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10584,7 +10653,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10597,7 +10666,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 type ReadIndexReply struct {
@@ -10610,7 +10679,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10622,7 +10691,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10635,7 +10704,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -10665,7 +10734,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10677,7 +10746,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10690,7 +10759,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -10737,7 +10806,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10749,7 +10818,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10762,7 +10831,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -10780,7 +10849,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10792,7 +10861,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10805,7 +10874,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 type HealthReply struct {
@@ -10820,7 +10889,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10832,7 +10901,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10845,7 +10914,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -10893,7 +10962,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10905,7 +10974,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10918,7 +10987,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -10993,7 +11062,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11005,7 +11074,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11018,7 +11087,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -11037,7 +11106,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11049,7 +11118,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11062,7 +11131,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -11082,7 +11151,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11094,7 +11163,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11107,7 +11176,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -11135,7 +11204,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11147,7 +11216,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11160,7 +11229,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -11195,7 +11264,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11207,7 +11276,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11220,7 +11289,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -11256,7 +11325,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11268,7 +11337,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11281,7 +11350,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -11322,7 +11391,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11334,7 +11403,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11347,7 +11416,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -11373,7 +11442,7 @@ type ConfirmDateRequest struct {
 
 func (x *ConfirmDateRequest) Reset() {
 	*x = ConfirmDateRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11385,7 +11454,7 @@ func (x *ConfirmDateRequest) String() string {
 func (*ConfirmDateRequest) ProtoMessage() {}
 
 func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11398,7 +11467,7 @@ func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDateRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmDateRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ConfirmDateRequest) GetDay() string {
@@ -11417,7 +11486,7 @@ type ConfirmDateReply struct {
 
 func (x *ConfirmDateReply) Reset() {
 	*x = ConfirmDateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11429,7 +11498,7 @@ func (x *ConfirmDateReply) String() string {
 func (*ConfirmDateReply) ProtoMessage() {}
 
 func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11442,7 +11511,7 @@ func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDateReply.ProtoReflect.Descriptor instead.
 func (*ConfirmDateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ConfirmDateReply) GetRegistryMillis() int64 {
@@ -11462,7 +11531,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11474,7 +11543,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11487,7 +11556,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -11515,7 +11584,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11527,7 +11596,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11540,7 +11609,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -11572,7 +11641,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11584,7 +11653,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11597,7 +11666,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
 }
 
 type PositionReply struct {
@@ -11622,7 +11691,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11634,7 +11703,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11647,7 +11716,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -11758,7 +11827,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11770,7 +11839,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11783,7 +11852,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -11809,7 +11878,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[167]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11821,7 +11890,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[167]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11834,7 +11903,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -11856,7 +11925,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[168]
+	mi := &file_node_nodepb_node_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11868,7 +11937,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[168]
+	mi := &file_node_nodepb_node_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11881,7 +11950,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -11920,7 +11989,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[169]
+	mi := &file_node_nodepb_node_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11932,7 +12001,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[169]
+	mi := &file_node_nodepb_node_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11945,7 +12014,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{169}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{170}
 }
 
 type ExportReply struct {
@@ -11961,7 +12030,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[170]
+	mi := &file_node_nodepb_node_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11973,7 +12042,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[170]
+	mi := &file_node_nodepb_node_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11986,7 +12055,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{170}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -12064,7 +12133,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\aprepare\x18\x06 \x01(\bR\aprepare\x1a>\n" +
 	"\x10OfficerCsrsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01J\x04\b\x04\x10\x05J\x04\b\x05\x10\x06\"\xdd\x03\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01J\x04\b\x04\x10\x05J\x04\b\x05\x10\x06\"\xc2\x04\n" +
 	"\n" +
 	"EnrolReply\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x123\n" +
@@ -12076,10 +12145,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"gossip_key\x18\a \x01(\fB\x03\x80\x01\x01R\tgossipKey\x125\n" +
 	"\amembers\x18\b \x03(\v2\x1b.dengbei.registry.v1.MemberR\amembers\x12\x16\n" +
-	"\x06origin\x18\t \x01(\tR\x06origin\x1aF\n" +
+	"\x06origin\x18\t \x01(\tR\x06origin\x12!\n" +
+	"\ftoken_sha256\x18\x1e \x01(\fR\vtokenSha256\x12,\n" +
+	"\x0ffounding_quorum\x18\x1f \x01(\rH\x00R\x0efoundingQuorum\x88\x01\x01\x1aF\n" +
 	"\x18OfficerCertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01J\x04\b\x05\x10\x06J\x04\b\x06\x10\a\"\xc5\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01B\x12\n" +
+	"\x10_founding_quorumJ\x04\b\x05\x10\x06J\x04\b\x06\x10\a\"\xc5\x01\n" +
 	"\rInviteRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05voter\x18\x02 \x01(\bR\x05voter\x12\x18\n" +
@@ -12185,9 +12257,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"last_error\x18\a \x01(\tR\tlastError\"k\n" +
 	"\x13PutAgreementRequest\x12<\n" +
 	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\x12\x16\n" +
-	"\x06mutual\x18\x02 \x01(\bR\x06mutual\"Q\n" +
+	"\x06mutual\x18\x02 \x01(\bR\x06mutual\"\x8d\x01\n" +
 	"\x11PutAgreementReply\x12<\n" +
-	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\"E\n" +
+	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\x12:\n" +
+	"\bopposite\x18\x02 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\bopposite\"Y\n" +
+	"\x17AcceptAgreementsRequest\x12>\n" +
+	"\n" +
+	"agreements\x18\x01 \x03(\v2\x1e.dengbei.registry.v1.AgreementR\n" +
+	"agreements\"E\n" +
 	"\x11AgreementsRequest\x120\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\"Q\n" +
 	"\x0fAgreementsReply\x12>\n" +
@@ -13075,7 +13152,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fLINEARIZABLE\x10\x022j\n" +
 	"\tEnrolment\x12]\n" +
 	"\x05Enrol\x12\x1d.dengbei.node.v1.EnrolRequest\x1a\x1b.dengbei.node.v1.EnrolReply\"\x18\u0083\x1c\x14\n" +
-	"\x01\x01\x18\x03\"\vmember.code(\x012\xad\x16\n" +
+	"\x01\x01\x18\x03\"\vmember.code(\x012\xa0\x17\n" +
 	"\aNetwork\x12g\n" +
 	"\x06Invite\x12\x1e.dengbei.node.v1.InviteRequest\x1a\x1c.dengbei.node.v1.InviteReply\"\x1f\u0083\x1c\x1b\n" +
 	"\x01\x03\x18\x03\"\x04code(\x012\f\n" +
@@ -13089,7 +13166,10 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x12\x01\x02\x18\x02\x90\x02\x01\x12\x89\x01\n" +
 	"\fPutAgreement\x12$.dengbei.node.v1.PutAgreementRequest\x1a\".dengbei.node.v1.PutAgreementReply\"/\u0083\x1c+\n" +
 	"\x01\x03\x18\x03\"\fagreement.id(\x022\x14\n" +
-	"\x02\x06\a\x10\x00\x1a\fagreement.id\x12g\n" +
+	"\x02\x06\a\x10\x00\x1a\fagreement.id\x12q\n" +
+	"\x10AcceptAgreements\x12(.dengbei.node.v1.AcceptAgreementsRequest\x1a .dengbei.node.v1.AgreementsReply\"\x11\u0083\x1c\r\n" +
+	"\x01\x03\x18\x032\x06\n" +
+	"\x02\x06\a\x10\x00\x12g\n" +
 	"\n" +
 	"Agreements\x12\".dengbei.node.v1.AgreementsRequest\x1a .dengbei.node.v1.AgreementsReply\"\x13\u0083\x1c\f\n" +
 	"\x04\x06\a\t\x03\x12\x02\x02\x03\x18\x01\x90\x02\x01\x12\xec\x01\n" +
@@ -13271,7 +13351,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 175)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 176)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -13299,416 +13379,421 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*HoldingStatus)(nil),              // 23: dengbei.node.v1.HoldingStatus
 	(*PutAgreementRequest)(nil),        // 24: dengbei.node.v1.PutAgreementRequest
 	(*PutAgreementReply)(nil),          // 25: dengbei.node.v1.PutAgreementReply
-	(*AgreementsRequest)(nil),          // 26: dengbei.node.v1.AgreementsRequest
-	(*AgreementsReply)(nil),            // 27: dengbei.node.v1.AgreementsReply
-	(*AddRegistrantRequest)(nil),       // 28: dengbei.node.v1.AddRegistrantRequest
-	(*AddRegistrantReply)(nil),         // 29: dengbei.node.v1.AddRegistrantReply
-	(*AutoApproveRequest)(nil),         // 30: dengbei.node.v1.AutoApproveRequest
-	(*AutoApproveReply)(nil),           // 31: dengbei.node.v1.AutoApproveReply
-	(*RotateRequest)(nil),              // 32: dengbei.node.v1.RotateRequest
-	(*RotateCARequest)(nil),            // 33: dengbei.node.v1.RotateCARequest
-	(*RotateReply)(nil),                // 34: dengbei.node.v1.RotateReply
-	(*GossipKeyRequest)(nil),           // 35: dengbei.node.v1.GossipKeyRequest
-	(*GossipKeyReply)(nil),             // 36: dengbei.node.v1.GossipKeyReply
-	(*IssueRequest)(nil),               // 37: dengbei.node.v1.IssueRequest
-	(*IssueReply)(nil),                 // 38: dengbei.node.v1.IssueReply
-	(*RenewRequest)(nil),               // 39: dengbei.node.v1.RenewRequest
-	(*RenewReply)(nil),                 // 40: dengbei.node.v1.RenewReply
-	(*PolicyRequest)(nil),              // 41: dengbei.node.v1.PolicyRequest
-	(*PolicyReply)(nil),                // 42: dengbei.node.v1.PolicyReply
-	(*PolicyHistoryRequest)(nil),       // 43: dengbei.node.v1.PolicyHistoryRequest
-	(*PolicyHistoryReply)(nil),         // 44: dengbei.node.v1.PolicyHistoryReply
-	(*RotateKeysRequest)(nil),          // 45: dengbei.node.v1.RotateKeysRequest
-	(*RotateKeysReply)(nil),            // 46: dengbei.node.v1.RotateKeysReply
-	(*RotateLogKeyRequest)(nil),        // 47: dengbei.node.v1.RotateLogKeyRequest
-	(*RotateLogKeyReply)(nil),          // 48: dengbei.node.v1.RotateLogKeyReply
-	(*SubmitRequest)(nil),              // 49: dengbei.node.v1.SubmitRequest
-	(*Continuation)(nil),               // 50: dengbei.node.v1.Continuation
-	(*BroughtCarrier)(nil),             // 51: dengbei.node.v1.BroughtCarrier
-	(*Announcement)(nil),               // 52: dengbei.node.v1.Announcement
-	(*FileData)(nil),                   // 53: dengbei.node.v1.FileData
-	(*SubmitReply)(nil),                // 54: dengbei.node.v1.SubmitReply
-	(*Chunking)(nil),                   // 55: dengbei.node.v1.Chunking
-	(*ChunkList)(nil),                  // 56: dengbei.node.v1.ChunkList
-	(*ChunksWanted)(nil),               // 57: dengbei.node.v1.ChunksWanted
-	(*Lacking)(nil),                    // 58: dengbei.node.v1.Lacking
-	(*LackingFile)(nil),                // 59: dengbei.node.v1.LackingFile
-	(*Wanted)(nil),                     // 60: dengbei.node.v1.Wanted
-	(*Receipt)(nil),                    // 61: dengbei.node.v1.Receipt
-	(*Submission)(nil),                 // 62: dengbei.node.v1.Submission
-	(*Outstanding)(nil),                // 63: dengbei.node.v1.Outstanding
-	(*RegisteredHandover)(nil),         // 64: dengbei.node.v1.RegisteredHandover
-	(*SubmittedPackage)(nil),           // 65: dengbei.node.v1.SubmittedPackage
-	(*MetadataElement)(nil),            // 66: dengbei.node.v1.MetadataElement
-	(*ListSubmissionsRequest)(nil),     // 67: dengbei.node.v1.ListSubmissionsRequest
-	(*ListSubmissionsReply)(nil),       // 68: dengbei.node.v1.ListSubmissionsReply
-	(*ShowSubmissionRequest)(nil),      // 69: dengbei.node.v1.ShowSubmissionRequest
-	(*ReportReply)(nil),                // 70: dengbei.node.v1.ReportReply
-	(*WatchSubmissionRequest)(nil),     // 71: dengbei.node.v1.WatchSubmissionRequest
-	(*UnsettledCheck)(nil),             // 72: dengbei.node.v1.UnsettledCheck
-	(*DecideRequest)(nil),              // 73: dengbei.node.v1.DecideRequest
-	(*ConfirmRequest)(nil),             // 74: dengbei.node.v1.ConfirmRequest
-	(*ListRecordsRequest)(nil),         // 75: dengbei.node.v1.ListRecordsRequest
-	(*ListRecordsReply)(nil),           // 76: dengbei.node.v1.ListRecordsReply
-	(*FormatsRequest)(nil),             // 77: dengbei.node.v1.FormatsRequest
-	(*FormatsReply)(nil),               // 78: dengbei.node.v1.FormatsReply
-	(*StoredFormat)(nil),               // 79: dengbei.node.v1.StoredFormat
-	(*ShowRecordRequest)(nil),          // 80: dengbei.node.v1.ShowRecordRequest
-	(*Record)(nil),                     // 81: dengbei.node.v1.Record
-	(*RecordEvent)(nil),                // 82: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 83: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 84: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 85: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 86: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 87: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 88: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 89: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 90: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 91: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 92: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 93: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 94: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 95: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 96: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 97: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 98: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 99: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 100: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 101: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 102: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 103: dengbei.node.v1.Coverage
-	(*Target)(nil),                     // 104: dengbei.node.v1.Target
-	(*Question)(nil),                   // 105: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 106: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 107: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 108: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 109: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 110: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 111: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 112: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 113: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 114: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 115: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 116: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 117: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 118: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 119: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 120: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 121: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 122: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 123: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 124: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 125: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 126: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 127: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 128: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 129: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 130: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 131: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 132: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 133: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 134: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 135: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 136: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 137: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 138: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 139: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 140: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 141: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 142: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 143: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 144: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 145: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 146: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 147: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 148: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 149: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 150: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 151: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 152: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 153: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 154: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 155: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 156: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 157: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 158: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 159: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 160: dengbei.node.v1.RemoveRequest
-	(*ConfirmDateRequest)(nil),         // 161: dengbei.node.v1.ConfirmDateRequest
-	(*ConfirmDateReply)(nil),           // 162: dengbei.node.v1.ConfirmDateReply
-	(*DrainRequest)(nil),               // 163: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 164: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 165: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 166: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 167: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 168: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 169: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 170: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 171: dengbei.node.v1.ExportReply
-	nil,                                // 172: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 173: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 174: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	nil,                                // 175: dengbei.node.v1.RegisteredHandover.ChecksEntry
-	(*registrypb.Member)(nil),          // 176: dengbei.registry.v1.Member
-	(*MessagePart)(nil),                // 177: dengbei.node.v1.MessagePart
-	(*registrypb.Agreement)(nil),       // 178: dengbei.registry.v1.Agreement
-	(*Contents)(nil),                   // 179: dengbei.node.v1.Contents
-	(*LaterEvent)(nil),                 // 180: dengbei.node.v1.LaterEvent
-	(*registrypb.Record)(nil),          // 181: dengbei.registry.v1.Record
-	(*Caveat)(nil),                     // 182: dengbei.node.v1.Caveat
-	(*registrypb.FailureDomain)(nil),   // 183: dengbei.registry.v1.FailureDomain
-	(*CopyStanding)(nil),               // 184: dengbei.node.v1.CopyStanding
-	(*PaperCheck)(nil),                 // 185: dengbei.node.v1.PaperCheck
-	(*CarrierDestruction)(nil),         // 186: dengbei.node.v1.CarrierDestruction
-	(*registrypb.PutArrival)(nil),      // 187: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 188: dengbei.registry.v1.Receipt
+	(*AcceptAgreementsRequest)(nil),    // 26: dengbei.node.v1.AcceptAgreementsRequest
+	(*AgreementsRequest)(nil),          // 27: dengbei.node.v1.AgreementsRequest
+	(*AgreementsReply)(nil),            // 28: dengbei.node.v1.AgreementsReply
+	(*AddRegistrantRequest)(nil),       // 29: dengbei.node.v1.AddRegistrantRequest
+	(*AddRegistrantReply)(nil),         // 30: dengbei.node.v1.AddRegistrantReply
+	(*AutoApproveRequest)(nil),         // 31: dengbei.node.v1.AutoApproveRequest
+	(*AutoApproveReply)(nil),           // 32: dengbei.node.v1.AutoApproveReply
+	(*RotateRequest)(nil),              // 33: dengbei.node.v1.RotateRequest
+	(*RotateCARequest)(nil),            // 34: dengbei.node.v1.RotateCARequest
+	(*RotateReply)(nil),                // 35: dengbei.node.v1.RotateReply
+	(*GossipKeyRequest)(nil),           // 36: dengbei.node.v1.GossipKeyRequest
+	(*GossipKeyReply)(nil),             // 37: dengbei.node.v1.GossipKeyReply
+	(*IssueRequest)(nil),               // 38: dengbei.node.v1.IssueRequest
+	(*IssueReply)(nil),                 // 39: dengbei.node.v1.IssueReply
+	(*RenewRequest)(nil),               // 40: dengbei.node.v1.RenewRequest
+	(*RenewReply)(nil),                 // 41: dengbei.node.v1.RenewReply
+	(*PolicyRequest)(nil),              // 42: dengbei.node.v1.PolicyRequest
+	(*PolicyReply)(nil),                // 43: dengbei.node.v1.PolicyReply
+	(*PolicyHistoryRequest)(nil),       // 44: dengbei.node.v1.PolicyHistoryRequest
+	(*PolicyHistoryReply)(nil),         // 45: dengbei.node.v1.PolicyHistoryReply
+	(*RotateKeysRequest)(nil),          // 46: dengbei.node.v1.RotateKeysRequest
+	(*RotateKeysReply)(nil),            // 47: dengbei.node.v1.RotateKeysReply
+	(*RotateLogKeyRequest)(nil),        // 48: dengbei.node.v1.RotateLogKeyRequest
+	(*RotateLogKeyReply)(nil),          // 49: dengbei.node.v1.RotateLogKeyReply
+	(*SubmitRequest)(nil),              // 50: dengbei.node.v1.SubmitRequest
+	(*Continuation)(nil),               // 51: dengbei.node.v1.Continuation
+	(*BroughtCarrier)(nil),             // 52: dengbei.node.v1.BroughtCarrier
+	(*Announcement)(nil),               // 53: dengbei.node.v1.Announcement
+	(*FileData)(nil),                   // 54: dengbei.node.v1.FileData
+	(*SubmitReply)(nil),                // 55: dengbei.node.v1.SubmitReply
+	(*Chunking)(nil),                   // 56: dengbei.node.v1.Chunking
+	(*ChunkList)(nil),                  // 57: dengbei.node.v1.ChunkList
+	(*ChunksWanted)(nil),               // 58: dengbei.node.v1.ChunksWanted
+	(*Lacking)(nil),                    // 59: dengbei.node.v1.Lacking
+	(*LackingFile)(nil),                // 60: dengbei.node.v1.LackingFile
+	(*Wanted)(nil),                     // 61: dengbei.node.v1.Wanted
+	(*Receipt)(nil),                    // 62: dengbei.node.v1.Receipt
+	(*Submission)(nil),                 // 63: dengbei.node.v1.Submission
+	(*Outstanding)(nil),                // 64: dengbei.node.v1.Outstanding
+	(*RegisteredHandover)(nil),         // 65: dengbei.node.v1.RegisteredHandover
+	(*SubmittedPackage)(nil),           // 66: dengbei.node.v1.SubmittedPackage
+	(*MetadataElement)(nil),            // 67: dengbei.node.v1.MetadataElement
+	(*ListSubmissionsRequest)(nil),     // 68: dengbei.node.v1.ListSubmissionsRequest
+	(*ListSubmissionsReply)(nil),       // 69: dengbei.node.v1.ListSubmissionsReply
+	(*ShowSubmissionRequest)(nil),      // 70: dengbei.node.v1.ShowSubmissionRequest
+	(*ReportReply)(nil),                // 71: dengbei.node.v1.ReportReply
+	(*WatchSubmissionRequest)(nil),     // 72: dengbei.node.v1.WatchSubmissionRequest
+	(*UnsettledCheck)(nil),             // 73: dengbei.node.v1.UnsettledCheck
+	(*DecideRequest)(nil),              // 74: dengbei.node.v1.DecideRequest
+	(*ConfirmRequest)(nil),             // 75: dengbei.node.v1.ConfirmRequest
+	(*ListRecordsRequest)(nil),         // 76: dengbei.node.v1.ListRecordsRequest
+	(*ListRecordsReply)(nil),           // 77: dengbei.node.v1.ListRecordsReply
+	(*FormatsRequest)(nil),             // 78: dengbei.node.v1.FormatsRequest
+	(*FormatsReply)(nil),               // 79: dengbei.node.v1.FormatsReply
+	(*StoredFormat)(nil),               // 80: dengbei.node.v1.StoredFormat
+	(*ShowRecordRequest)(nil),          // 81: dengbei.node.v1.ShowRecordRequest
+	(*Record)(nil),                     // 82: dengbei.node.v1.Record
+	(*RecordEvent)(nil),                // 83: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 84: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 85: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 86: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 87: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 88: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 89: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 90: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 91: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 92: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 93: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 94: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 95: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 96: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 97: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 98: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 99: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 100: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 101: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 102: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 103: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 104: dengbei.node.v1.Coverage
+	(*Target)(nil),                     // 105: dengbei.node.v1.Target
+	(*Question)(nil),                   // 106: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 107: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 108: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 109: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 110: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 111: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 112: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 113: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 114: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 115: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 116: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 117: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 118: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 119: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 120: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 121: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 122: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 123: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 124: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 125: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 126: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 127: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 128: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 129: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 130: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 131: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 132: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 133: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 134: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 135: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 136: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 137: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 138: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 139: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 140: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 141: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 142: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 143: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 144: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 145: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 146: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 147: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 148: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 149: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 150: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 151: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 152: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 153: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 154: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 155: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 156: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 157: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 158: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 159: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 160: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 161: dengbei.node.v1.RemoveRequest
+	(*ConfirmDateRequest)(nil),         // 162: dengbei.node.v1.ConfirmDateRequest
+	(*ConfirmDateReply)(nil),           // 163: dengbei.node.v1.ConfirmDateReply
+	(*DrainRequest)(nil),               // 164: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 165: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 166: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 167: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 168: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 169: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 170: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 171: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 172: dengbei.node.v1.ExportReply
+	nil,                                // 173: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 174: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 175: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	nil,                                // 176: dengbei.node.v1.RegisteredHandover.ChecksEntry
+	(*registrypb.Member)(nil),          // 177: dengbei.registry.v1.Member
+	(*MessagePart)(nil),                // 178: dengbei.node.v1.MessagePart
+	(*registrypb.Agreement)(nil),       // 179: dengbei.registry.v1.Agreement
+	(*Contents)(nil),                   // 180: dengbei.node.v1.Contents
+	(*LaterEvent)(nil),                 // 181: dengbei.node.v1.LaterEvent
+	(*registrypb.Record)(nil),          // 182: dengbei.registry.v1.Record
+	(*Caveat)(nil),                     // 183: dengbei.node.v1.Caveat
+	(*registrypb.FailureDomain)(nil),   // 184: dengbei.registry.v1.FailureDomain
+	(*CopyStanding)(nil),               // 185: dengbei.node.v1.CopyStanding
+	(*PaperCheck)(nil),                 // 186: dengbei.node.v1.PaperCheck
+	(*CarrierDestruction)(nil),         // 187: dengbei.node.v1.CarrierDestruction
+	(*registrypb.PutArrival)(nil),      // 188: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 189: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	172, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	173, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
 	4,   // 1: dengbei.node.v1.ConditionRequest.silent:type_name -> dengbei.node.v1.SilentMembers
-	176, // 2: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	173, // 3: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	176, // 4: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	174, // 5: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	176, // 6: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	177, // 2: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	174, // 3: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	177, // 4: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	175, // 5: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	177, // 6: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 7: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	14,  // 8: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
 	14,  // 9: dengbei.node.v1.MembersReply.being_replaced:type_name -> dengbei.node.v1.MemberStatus
-	176, // 10: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	177, // 10: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	23,  // 11: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	19,  // 12: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	18,  // 13: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
 	17,  // 14: dengbei.node.v1.StatusReply.lower_centres:type_name -> dengbei.node.v1.LowerCentreCounts
 	22,  // 15: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	177, // 16: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
-	178, // 17: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	178, // 18: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
-	0,   // 19: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	178, // 20: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
-	52,  // 21: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
-	53,  // 22: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
-	50,  // 23: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
-	56,  // 24: dengbei.node.v1.SubmitRequest.chunk_list:type_name -> dengbei.node.v1.ChunkList
-	51,  // 25: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
-	61,  // 26: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
-	62,  // 27: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
-	60,  // 28: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
-	58,  // 29: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
-	55,  // 30: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
-	57,  // 31: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
-	59,  // 32: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	177, // 33: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
-	63,  // 34: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
-	65,  // 35: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	64,  // 36: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
-	179, // 37: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
-	72,  // 38: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
-	59,  // 39: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	180, // 40: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
-	65,  // 41: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	175, // 42: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
-	66,  // 43: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	179, // 44: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
-	62,  // 45: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
-	0,   // 46: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	81,  // 47: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
-	79,  // 48: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
-	0,   // 49: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	181, // 50: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	93,  // 51: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	92,  // 52: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	83,  // 53: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	82,  // 54: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	182, // 55: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
-	0,   // 56: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	88,  // 57: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	89,  // 58: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	90,  // 59: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	180, // 60: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
-	183, // 61: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	184, // 62: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
-	91,  // 63: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	179, // 64: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
-	185, // 65: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
-	182, // 66: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
-	97,  // 67: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	98,  // 68: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	81,  // 69: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	180, // 70: dengbei.node.v1.FoundRecord.standing:type_name -> dengbei.node.v1.LaterEvent
-	100, // 71: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 72: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	102, // 73: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	103, // 74: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	104, // 75: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	103, // 76: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	105, // 77: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	105, // 78: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	107, // 79: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	117, // 80: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	116, // 81: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	82,  // 82: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	127, // 83: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	128, // 84: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	118, // 85: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	133, // 86: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	134, // 87: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	135, // 88: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	133, // 89: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
-	186, // 90: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
-	138, // 91: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	139, // 92: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	140, // 93: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	141, // 94: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	141, // 95: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	145, // 96: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	146, // 97: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	153, // 98: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	14,  // 99: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	159, // 100: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	169, // 101: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	8,   // 102: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	10,  // 103: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	12,  // 104: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	15,  // 105: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	20,  // 106: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	24,  // 107: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	26,  // 108: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	28,  // 109: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	30,  // 110: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	37,  // 111: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	39,  // 112: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	41,  // 113: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	151, // 114: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	154, // 115: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	156, // 116: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	157, // 117: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	160, // 118: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	163, // 119: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	161, // 120: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
-	43,  // 121: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	45,  // 122: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	47,  // 123: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	32,  // 124: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 125: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	32,  // 126: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	35,  // 127: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	170, // 128: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	49,  // 129: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	49,  // 130: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	67,  // 131: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	69,  // 132: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	71,  // 133: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	73,  // 134: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	74,  // 135: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	69,  // 136: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	75,  // 137: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	80,  // 138: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	80,  // 139: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	95,  // 140: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	99,  // 141: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	80,  // 142: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	84,  // 143: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	85,  // 144: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	80,  // 145: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	77,  // 146: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	86,  // 147: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	106, // 148: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	108, // 149: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	110, // 150: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	111, // 151: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	112, // 152: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	114, // 153: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	119, // 154: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	121, // 155: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	123, // 156: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	125, // 157: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	129, // 158: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	131, // 159: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	136, // 160: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	142, // 161: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 162: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	187, // 163: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	143, // 164: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	147, // 165: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	149, // 166: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	6,   // 167: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 168: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	165, // 169: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	167, // 170: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	9,   // 171: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	11,  // 172: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	13,  // 173: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	16,  // 174: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	21,  // 175: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	25,  // 176: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	27,  // 177: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	29,  // 178: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	31,  // 179: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	38,  // 180: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	40,  // 181: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	42,  // 182: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	152, // 183: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	155, // 184: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	14,  // 185: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	158, // 186: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	14,  // 187: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	164, // 188: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	162, // 189: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
-	44,  // 190: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	46,  // 191: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	48,  // 192: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	34,  // 193: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	34,  // 194: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	34,  // 195: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	36,  // 196: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	171, // 197: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	54,  // 198: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	54,  // 199: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	68,  // 200: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	62,  // 201: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	62,  // 202: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	62,  // 203: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	62,  // 204: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	70,  // 205: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	76,  // 206: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	81,  // 207: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	94,  // 208: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	96,  // 209: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	101, // 210: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	91,  // 211: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	81,  // 212: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	81,  // 213: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	70,  // 214: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	78,  // 215: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	87,  // 216: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	107, // 217: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	109, // 218: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	107, // 219: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	107, // 220: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	113, // 221: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	115, // 222: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	120, // 223: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	122, // 224: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	124, // 225: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	126, // 226: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	130, // 227: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	132, // 228: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	137, // 229: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	133, // 230: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 231: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	188, // 232: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	144, // 233: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	148, // 234: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	150, // 235: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	7,   // 236: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	5,   // 237: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	166, // 238: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	168, // 239: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	171, // [171:240] is the sub-list for method output_type
-	102, // [102:171] is the sub-list for method input_type
-	102, // [102:102] is the sub-list for extension type_name
-	102, // [102:102] is the sub-list for extension extendee
-	0,   // [0:102] is the sub-list for field type_name
+	178, // 16: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
+	179, // 17: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	179, // 18: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	179, // 19: dengbei.node.v1.PutAgreementReply.opposite:type_name -> dengbei.registry.v1.Agreement
+	179, // 20: dengbei.node.v1.AcceptAgreementsRequest.agreements:type_name -> dengbei.registry.v1.Agreement
+	0,   // 21: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	179, // 22: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	53,  // 23: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
+	54,  // 24: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
+	51,  // 25: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
+	57,  // 26: dengbei.node.v1.SubmitRequest.chunk_list:type_name -> dengbei.node.v1.ChunkList
+	52,  // 27: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
+	62,  // 28: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
+	63,  // 29: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
+	61,  // 30: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
+	59,  // 31: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
+	56,  // 32: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
+	58,  // 33: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
+	60,  // 34: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
+	178, // 35: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
+	64,  // 36: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
+	66,  // 37: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	65,  // 38: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
+	180, // 39: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
+	73,  // 40: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
+	60,  // 41: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
+	181, // 42: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
+	66,  // 43: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	176, // 44: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
+	67,  // 45: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
+	180, // 46: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
+	63,  // 47: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
+	0,   // 48: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	82,  // 49: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
+	80,  // 50: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
+	0,   // 51: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	182, // 52: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	94,  // 53: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	93,  // 54: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	84,  // 55: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	83,  // 56: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	183, // 57: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
+	0,   // 58: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	89,  // 59: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	90,  // 60: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	91,  // 61: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	181, // 62: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
+	184, // 63: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	185, // 64: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
+	92,  // 65: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	180, // 66: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	186, // 67: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
+	183, // 68: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
+	98,  // 69: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	99,  // 70: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	82,  // 71: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	181, // 72: dengbei.node.v1.FoundRecord.standing:type_name -> dengbei.node.v1.LaterEvent
+	101, // 73: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 74: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	103, // 75: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	104, // 76: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	105, // 77: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	104, // 78: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	106, // 79: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	106, // 80: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	108, // 81: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	118, // 82: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	117, // 83: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	83,  // 84: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	128, // 85: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	129, // 86: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	119, // 87: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	134, // 88: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	135, // 89: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	136, // 90: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	134, // 91: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	187, // 92: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	139, // 93: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	140, // 94: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	141, // 95: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	142, // 96: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	142, // 97: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	146, // 98: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	147, // 99: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	154, // 100: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	14,  // 101: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	160, // 102: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	170, // 103: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	8,   // 104: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	10,  // 105: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	12,  // 106: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	15,  // 107: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	20,  // 108: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	24,  // 109: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	26,  // 110: dengbei.node.v1.Network.AcceptAgreements:input_type -> dengbei.node.v1.AcceptAgreementsRequest
+	27,  // 111: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	29,  // 112: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	31,  // 113: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	38,  // 114: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	40,  // 115: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	42,  // 116: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	152, // 117: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	155, // 118: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	157, // 119: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	158, // 120: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	161, // 121: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	164, // 122: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	162, // 123: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
+	44,  // 124: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	46,  // 125: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	48,  // 126: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	33,  // 127: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	34,  // 128: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	33,  // 129: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	36,  // 130: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	171, // 131: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	50,  // 132: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	50,  // 133: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	68,  // 134: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	70,  // 135: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	72,  // 136: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	74,  // 137: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	75,  // 138: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	70,  // 139: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	76,  // 140: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	81,  // 141: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	81,  // 142: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	96,  // 143: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	100, // 144: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	81,  // 145: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	85,  // 146: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	86,  // 147: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	81,  // 148: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 149: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	87,  // 150: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	107, // 151: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	109, // 152: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	111, // 153: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	112, // 154: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	113, // 155: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	115, // 156: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	120, // 157: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	122, // 158: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	124, // 159: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	126, // 160: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	130, // 161: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	132, // 162: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	137, // 163: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	143, // 164: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 165: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	188, // 166: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	144, // 167: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	148, // 168: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	150, // 169: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	6,   // 170: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 171: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	166, // 172: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	168, // 173: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	9,   // 174: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	11,  // 175: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	13,  // 176: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	16,  // 177: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	21,  // 178: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	25,  // 179: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	28,  // 180: dengbei.node.v1.Network.AcceptAgreements:output_type -> dengbei.node.v1.AgreementsReply
+	28,  // 181: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	30,  // 182: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	32,  // 183: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	39,  // 184: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	41,  // 185: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	43,  // 186: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	153, // 187: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	156, // 188: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	14,  // 189: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	159, // 190: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	14,  // 191: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	165, // 192: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	163, // 193: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
+	45,  // 194: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	47,  // 195: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	49,  // 196: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	35,  // 197: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	35,  // 198: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	35,  // 199: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	37,  // 200: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	172, // 201: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	55,  // 202: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	55,  // 203: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	69,  // 204: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	63,  // 205: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	63,  // 206: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	63,  // 207: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	63,  // 208: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	71,  // 209: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	77,  // 210: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	82,  // 211: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	95,  // 212: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	97,  // 213: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	102, // 214: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	92,  // 215: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	82,  // 216: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	82,  // 217: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	71,  // 218: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	79,  // 219: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	88,  // 220: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	108, // 221: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	110, // 222: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	108, // 223: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	108, // 224: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	114, // 225: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	116, // 226: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	121, // 227: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	123, // 228: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	125, // 229: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	127, // 230: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	131, // 231: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	133, // 232: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	138, // 233: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	134, // 234: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 235: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	189, // 236: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	145, // 237: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	149, // 238: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	151, // 239: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	7,   // 240: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	5,   // 241: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	167, // 242: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	169, // 243: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	174, // [174:244] is the sub-list for method output_type
+	104, // [104:174] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -13721,15 +13806,16 @@ func file_node_nodepb_node_proto_init() {
 	file_node_nodepb_offline_proto_init()
 	file_node_nodepb_placement_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_node_proto_msgTypes[48].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[8].OneofWrappers = []any{}
+	file_node_nodepb_node_proto_msgTypes[49].OneofWrappers = []any{
 		(*SubmitRequest_Announcement)(nil),
 		(*SubmitRequest_File)(nil),
 		(*SubmitRequest_Continuation)(nil),
 		(*SubmitRequest_ChunkList)(nil),
 		(*SubmitRequest_Chunk)(nil),
 	}
-	file_node_nodepb_node_proto_msgTypes[80].OneofWrappers = []any{}
-	file_node_nodepb_node_proto_msgTypes[136].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[81].OneofWrappers = []any{}
+	file_node_nodepb_node_proto_msgTypes[137].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -13741,7 +13827,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   175,
+			NumMessages:   176,
 			NumExtensions: 0,
 			NumServices:   8,
 		},

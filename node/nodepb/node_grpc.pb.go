@@ -134,6 +134,7 @@ const (
 	Network_Status_FullMethodName             = "/dengbei.node.v1.Network/Status"
 	Network_Due_FullMethodName                = "/dengbei.node.v1.Network/Due"
 	Network_PutAgreement_FullMethodName       = "/dengbei.node.v1.Network/PutAgreement"
+	Network_AcceptAgreements_FullMethodName   = "/dengbei.node.v1.Network/AcceptAgreements"
 	Network_Agreements_FullMethodName         = "/dengbei.node.v1.Network/Agreements"
 	Network_AddRegistrant_FullMethodName      = "/dengbei.node.v1.Network/AddRegistrant"
 	Network_AutoApprove_FullMethodName        = "/dengbei.node.v1.Network/AutoApprove"
@@ -169,6 +170,8 @@ type NetworkClient interface {
 	// Due says what waits for people of this centre, and what ends soon; to a unit, what waits for it.
 	Due(ctx context.Context, in *DueRequest, opts ...grpc.CallOption) (*DueReply, error)
 	PutAgreement(ctx context.Context, in *PutAgreementRequest, opts ...grpc.CallOption) (*PutAgreementReply, error)
+	// AcceptAgreements approves, in one review, several proposals that wait for this centre.
+	AcceptAgreements(ctx context.Context, in *AcceptAgreementsRequest, opts ...grpc.CallOption) (*AgreementsReply, error)
 	Agreements(ctx context.Context, in *AgreementsRequest, opts ...grpc.CallOption) (*AgreementsReply, error)
 	AddRegistrant(ctx context.Context, in *AddRegistrantRequest, opts ...grpc.CallOption) (*AddRegistrantReply, error)
 	// AutoApprove signs what the authority accepts without an officer, and puts it in force.
@@ -258,6 +261,16 @@ func (c *networkClient) PutAgreement(ctx context.Context, in *PutAgreementReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PutAgreementReply)
 	err := c.cc.Invoke(ctx, Network_PutAgreement_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *networkClient) AcceptAgreements(ctx context.Context, in *AcceptAgreementsRequest, opts ...grpc.CallOption) (*AgreementsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AgreementsReply)
+	err := c.cc.Invoke(ctx, Network_AcceptAgreements_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -504,6 +517,8 @@ type NetworkServer interface {
 	// Due says what waits for people of this centre, and what ends soon; to a unit, what waits for it.
 	Due(context.Context, *DueRequest) (*DueReply, error)
 	PutAgreement(context.Context, *PutAgreementRequest) (*PutAgreementReply, error)
+	// AcceptAgreements approves, in one review, several proposals that wait for this centre.
+	AcceptAgreements(context.Context, *AcceptAgreementsRequest) (*AgreementsReply, error)
 	Agreements(context.Context, *AgreementsRequest) (*AgreementsReply, error)
 	AddRegistrant(context.Context, *AddRegistrantRequest) (*AddRegistrantReply, error)
 	// AutoApprove signs what the authority accepts without an officer, and puts it in force.
@@ -563,6 +578,9 @@ func (UnimplementedNetworkServer) Due(context.Context, *DueRequest) (*DueReply, 
 }
 func (UnimplementedNetworkServer) PutAgreement(context.Context, *PutAgreementRequest) (*PutAgreementReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutAgreement not implemented")
+}
+func (UnimplementedNetworkServer) AcceptAgreements(context.Context, *AcceptAgreementsRequest) (*AgreementsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcceptAgreements not implemented")
 }
 func (UnimplementedNetworkServer) Agreements(context.Context, *AgreementsRequest) (*AgreementsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Agreements not implemented")
@@ -734,6 +752,24 @@ func _Network_PutAgreement_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(NetworkServer).PutAgreement(ctx, req.(*PutAgreementRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Network_AcceptAgreements_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcceptAgreementsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServer).AcceptAgreements(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Network_AcceptAgreements_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServer).AcceptAgreements(ctx, req.(*AcceptAgreementsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1128,6 +1164,10 @@ var Network_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutAgreement",
 			Handler:    _Network_PutAgreement_Handler,
+		},
+		{
+			MethodName: "AcceptAgreements",
+			Handler:    _Network_AcceptAgreements_Handler,
 		},
 		{
 			MethodName: "Agreements",

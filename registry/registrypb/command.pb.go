@@ -154,6 +154,8 @@ type Command struct {
 	//	*Command_ChangeDivisions
 	//	*Command_ConsentDivisions
 	//	*Command_CloseCentre
+	//	*Command_PutRegion
+	//	*Command_DecideRegion
 	//	*Command_BlockRecord
 	//	*Command_DecidePurge
 	//	*Command_ConfirmPurge
@@ -919,6 +921,24 @@ func (x *Command) GetCloseCentre() *ClosureStep {
 	return nil
 }
 
+func (x *Command) GetPutRegion() *Region {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutRegion); ok {
+			return x.PutRegion
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDecideRegion() *DecideRegion {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_DecideRegion); ok {
+			return x.DecideRegion
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetBlockRecord() *BlockRecord {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_BlockRecord); ok {
@@ -1298,6 +1318,14 @@ type Command_CloseCentre struct {
 	CloseCentre *ClosureStep `protobuf:"bytes,200,opt,name=close_centre,json=closeCentre,proto3,oneof"`
 }
 
+type Command_PutRegion struct {
+	PutRegion *Region `protobuf:"bytes,410,opt,name=put_region,json=putRegion,proto3,oneof"`
+}
+
+type Command_DecideRegion struct {
+	DecideRegion *DecideRegion `protobuf:"bytes,411,opt,name=decide_region,json=decideRegion,proto3,oneof"`
+}
+
 type Command_BlockRecord struct {
 	BlockRecord *BlockRecord `protobuf:"bytes,180,opt,name=block_record,json=blockRecord,proto3,oneof"`
 }
@@ -1481,6 +1509,10 @@ func (*Command_ChangeDivisions) isCommand_Kind() {}
 func (*Command_ConsentDivisions) isCommand_Kind() {}
 
 func (*Command_CloseCentre) isCommand_Kind() {}
+
+func (*Command_PutRegion) isCommand_Kind() {}
+
+func (*Command_DecideRegion) isCommand_Kind() {}
 
 func (*Command_BlockRecord) isCommand_Kind() {}
 
@@ -7866,9 +7898,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a registry/registrypb/region.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xc01\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xca2\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\"\n" +
 	"\fclock_millis\x18\xb7\x02 \x01(\x03R\vclockMillis\x12H\n" +
@@ -7963,7 +7995,10 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0eassign_records\x18\xc3\x01 \x01(\v2\".dengbei.registry.v1.AssignRecordsH\x00R\rassignRecords\x12R\n" +
 	"\x10change_divisions\x18\x98\x01 \x01(\v2$.dengbei.registry.v1.ChangeDivisionsH\x00R\x0fchangeDivisions\x12U\n" +
 	"\x11consent_divisions\x18\x99\x01 \x01(\v2%.dengbei.registry.v1.ConsentDivisionsH\x00R\x10consentDivisions\x12F\n" +
-	"\fclose_centre\x18\xc8\x01 \x01(\v2 .dengbei.registry.v1.ClosureStepH\x00R\vcloseCentre\x12F\n" +
+	"\fclose_centre\x18\xc8\x01 \x01(\v2 .dengbei.registry.v1.ClosureStepH\x00R\vcloseCentre\x12=\n" +
+	"\n" +
+	"put_region\x18\x9a\x03 \x01(\v2\x1b.dengbei.registry.v1.RegionH\x00R\tputRegion\x12I\n" +
+	"\rdecide_region\x18\x9b\x03 \x01(\v2!.dengbei.registry.v1.DecideRegionH\x00R\fdecideRegion\x12F\n" +
 	"\fblock_record\x18\xb4\x01 \x01(\v2 .dengbei.registry.v1.BlockRecordH\x00R\vblockRecord\x12F\n" +
 	"\fdecide_purge\x18\xb5\x01 \x01(\v2 .dengbei.registry.v1.DecidePurgeH\x00R\vdecidePurge\x12I\n" +
 	"\rconfirm_purge\x18\xb6\x01 \x01(\v2!.dengbei.registry.v1.ConfirmPurgeH\x00R\fconfirmPurge\x12=\n" +
@@ -8730,28 +8765,30 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*ChangeDivisions)(nil),     // 107: dengbei.registry.v1.ChangeDivisions
 	(*ConsentDivisions)(nil),    // 108: dengbei.registry.v1.ConsentDivisions
 	(*ClosureStep)(nil),         // 109: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 110: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 111: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 112: dengbei.registry.v1.ConfirmPurge
-	(*KeepWork)(nil),            // 113: dengbei.registry.v1.KeepWork
-	(*FinishWork)(nil),          // 114: dengbei.registry.v1.FinishWork
-	(*LinkItems)(nil),           // 115: dengbei.registry.v1.LinkItems
-	(*RemainsSearch)(nil),       // 116: dengbei.registry.v1.RemainsSearch
-	(*Division)(nil),            // 117: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 118: dengbei.registry.v1.Browser
-	(*Predecessor)(nil),         // 119: dengbei.registry.v1.Predecessor
-	(*ItemLinks)(nil),           // 120: dengbei.registry.v1.ItemLinks
-	(*Lack)(nil),                // 121: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 122: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 123: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 124: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 125: dengbei.registry.v1.ItemVerdict
-	(*ItemLink)(nil),            // 126: dengbei.registry.v1.ItemLink
-	(*Corrections)(nil),         // 127: dengbei.registry.v1.Corrections
-	(OrderReason)(0),            // 128: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 129: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 130: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 131: dengbei.registry.v1.OrderTerms
+	(*Region)(nil),              // 110: dengbei.registry.v1.Region
+	(*DecideRegion)(nil),        // 111: dengbei.registry.v1.DecideRegion
+	(*BlockRecord)(nil),         // 112: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 113: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 114: dengbei.registry.v1.ConfirmPurge
+	(*KeepWork)(nil),            // 115: dengbei.registry.v1.KeepWork
+	(*FinishWork)(nil),          // 116: dengbei.registry.v1.FinishWork
+	(*LinkItems)(nil),           // 117: dengbei.registry.v1.LinkItems
+	(*RemainsSearch)(nil),       // 118: dengbei.registry.v1.RemainsSearch
+	(*Division)(nil),            // 119: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 120: dengbei.registry.v1.Browser
+	(*Predecessor)(nil),         // 121: dengbei.registry.v1.Predecessor
+	(*ItemLinks)(nil),           // 122: dengbei.registry.v1.ItemLinks
+	(*Lack)(nil),                // 123: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 124: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 125: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 126: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 127: dengbei.registry.v1.ItemVerdict
+	(*ItemLink)(nil),            // 128: dengbei.registry.v1.ItemLink
+	(*Corrections)(nil),         // 129: dengbei.registry.v1.Corrections
+	(OrderReason)(0),            // 130: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 131: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 132: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 133: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8833,79 +8870,81 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	107, // 76: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
 	108, // 77: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
 	109, // 78: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	110, // 79: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	111, // 80: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	112, // 81: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	113, // 82: dengbei.registry.v1.Command.keep_work:type_name -> dengbei.registry.v1.KeepWork
-	114, // 83: dengbei.registry.v1.Command.finish_work:type_name -> dengbei.registry.v1.FinishWork
-	115, // 84: dengbei.registry.v1.Command.link_items:type_name -> dengbei.registry.v1.LinkItems
-	116, // 85: dengbei.registry.v1.Command.put_remains_search:type_name -> dengbei.registry.v1.RemainsSearch
-	3,   // 86: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	117, // 87: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 88: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 89: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 90: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	118, // 91: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 92: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 93: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	39,  // 94: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 95: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 96: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 97: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 98: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 99: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	30,  // 100: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 101: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 102: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	26,  // 103: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	119, // 104: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	120, // 105: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
-	24,  // 106: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 107: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	121, // 108: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	32,  // 109: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	122, // 110: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 111: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	123, // 112: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	30,  // 113: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	33,  // 114: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	123, // 115: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	34,  // 116: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	124, // 117: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	27,  // 118: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	26,  // 119: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	83,  // 120: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	125, // 121: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	119, // 122: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
-	126, // 123: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
-	126, // 124: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
-	126, // 125: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
-	123, // 126: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
-	39,  // 127: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 128: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 129: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 130: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 131: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 132: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 133: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 134: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 135: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 136: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 137: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 138: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
-	127, // 139: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
-	24,  // 140: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 141: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	128, // 142: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	129, // 143: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 144: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	130, // 145: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	131, // 146: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	147, // [147:147] is the sub-list for method output_type
-	147, // [147:147] is the sub-list for method input_type
-	147, // [147:147] is the sub-list for extension type_name
-	147, // [147:147] is the sub-list for extension extendee
-	0,   // [0:147] is the sub-list for field type_name
+	110, // 79: dengbei.registry.v1.Command.put_region:type_name -> dengbei.registry.v1.Region
+	111, // 80: dengbei.registry.v1.Command.decide_region:type_name -> dengbei.registry.v1.DecideRegion
+	112, // 81: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	113, // 82: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	114, // 83: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	115, // 84: dengbei.registry.v1.Command.keep_work:type_name -> dengbei.registry.v1.KeepWork
+	116, // 85: dengbei.registry.v1.Command.finish_work:type_name -> dengbei.registry.v1.FinishWork
+	117, // 86: dengbei.registry.v1.Command.link_items:type_name -> dengbei.registry.v1.LinkItems
+	118, // 87: dengbei.registry.v1.Command.put_remains_search:type_name -> dengbei.registry.v1.RemainsSearch
+	3,   // 88: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	119, // 89: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 90: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 91: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 92: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	120, // 93: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 94: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 95: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	39,  // 96: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 97: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 98: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 99: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 100: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 101: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	30,  // 102: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 103: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 104: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 105: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	121, // 106: dengbei.registry.v1.RegisterSubmission.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	122, // 107: dengbei.registry.v1.RegisterSubmission.links:type_name -> dengbei.registry.v1.ItemLinks
+	24,  // 108: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 109: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	123, // 110: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 111: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	124, // 112: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 113: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	125, // 114: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 115: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 116: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	125, // 117: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 118: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	126, // 119: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 120: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 121: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	83,  // 122: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	127, // 123: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	121, // 124: dengbei.registry.v1.Record.predecessors:type_name -> dengbei.registry.v1.Predecessor
+	128, // 125: dengbei.registry.v1.Record.continues:type_name -> dengbei.registry.v1.ItemLink
+	128, // 126: dengbei.registry.v1.Record.continued_by:type_name -> dengbei.registry.v1.ItemLink
+	128, // 127: dengbei.registry.v1.Record.undone:type_name -> dengbei.registry.v1.ItemLink
+	125, // 128: dengbei.registry.v1.Record.withdrawn_before:type_name -> dengbei.registry.v1.ItemRange
+	39,  // 129: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 130: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 131: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 132: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 133: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 134: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 135: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 136: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 137: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 138: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 139: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 140: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	129, // 141: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 142: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 143: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	130, // 144: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	131, // 145: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 146: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	132, // 147: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	133, // 148: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	149, // [149:149] is the sub-list for method output_type
+	149, // [149:149] is the sub-list for method input_type
+	149, // [149:149] is the sub-list for extension type_name
+	149, // [149:149] is the sub-list for extension extendee
+	0,   // [0:149] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8927,6 +8966,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_passes_proto_init()
 	file_registry_registrypb_profile_proto_init()
 	file_registry_registrypb_purge_proto_init()
+	file_registry_registrypb_region_proto_init()
 	file_registry_registrypb_supervision_proto_init()
 	file_registry_registrypb_transfer_proto_init()
 	file_registry_registrypb_unit_proto_init()
@@ -9010,6 +9050,8 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_ChangeDivisions)(nil),
 		(*Command_ConsentDivisions)(nil),
 		(*Command_CloseCentre)(nil),
+		(*Command_PutRegion)(nil),
+		(*Command_DecideRegion)(nil),
 		(*Command_BlockRecord)(nil),
 		(*Command_DecidePurge)(nil),
 		(*Command_ConfirmPurge)(nil),
