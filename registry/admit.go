@@ -207,7 +207,9 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitItemRoots(k.PutItemRoots)
 	case *registrypb.Command_CloseCentre:
 		return s.admitClosure(k.CloseCentre)
-	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:
+	case *registrypb.Command_PutRegion:
+		return s.admitRegion(k.PutRegion)
+	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions, *registrypb.Command_DecideRegion:
 		return nil // Apply checks all of it
 	case *registrypb.Command_RecoverNetwork:
 		return s.admitRecovery(k.RecoverNetwork)

@@ -18,13 +18,15 @@ func (t *tx) putAgreement(c *registrypb.PutAgreement) Result {
 		(c.GetBy() != a.GetOwner() && (c.GetBy() != a.GetHolder() || a.GetByMedia() != nil)) {
 		return refuse(RejectMalformed, "agreement %q by %q", a.GetId(), c.GetBy())
 	}
+	k := key(keyAgreement, a.GetId())
+	known, ok := load(t, k, &registrypb.Agreement{})
 	for _, code := range []string{a.GetOwner(), a.GetHolder()} {
-		if (code == a.GetOwner() || a.GetByMedia() == nil) && !t.everMember(code) {
+		needsNode := code == a.GetOwner() || a.GetByMedia() == nil
+		mayJoinLater := ok && sameTerms(known, a) && code != c.GetBy() // a region's plan has proposed it
+		if needsNode && !mayJoinLater && !t.everMember(code) {
 			return refuse(RejectNotMember, "agreement %s: centre %q", a.GetId(), code)
 		}
 	}
-	k := key(keyAgreement, a.GetId())
-	known, ok := load(t, k, &registrypb.Agreement{})
 	if ok && (!sameTerms(known, a) || known.GetEnded() && !a.GetEnded()) {
 		return refuse(RejectAgreementExists, "agreement %s", a.GetId())
 	}
@@ -47,15 +49,44 @@ func (t *tx) putAgreement(c *registrypb.PutAgreement) Result {
 		if refused := t.checkNew(a); refused.Reject != RejectNone {
 			return refused
 		}
-		parties := key(keyParties, a.GetOwner(), a.GetHolder())
-		ids, _ := t.value(parties)
-		t.setValue(parties, append(append(bytes.Clone(ids), a.GetId()...), 0))
+		t.fileAgreement(a)
 	}
 	if a.GetAmends() != "" && Approved(next) && !Approved(known) {
 		t.amend(a)
 	}
 	t.store(k, next)
 	return Result{}
+}
+
+// fileAgreement enters a new agreement under its parties.
+func (t *tx) fileAgreement(a *registrypb.Agreement) {
+	parties := key(keyParties, a.GetOwner(), a.GetHolder())
+	ids, _ := t.value(parties)
+	t.setValue(parties, append(append(bytes.Clone(ids), a.GetId()...), 0))
+}
+
+// OppositeSuffix ends the ID of the second direction of a mutual agreement.
+const OppositeSuffix = "-r"
+
+// Opposite returns the second direction of a mutual agreement, which nobody has approved.
+func Opposite(a *registrypb.Agreement) *registrypb.Agreement {
+	return &registrypb.Agreement{
+		Id: a.GetId() + OppositeSuffix, Owner: a.GetHolder(), Holder: a.GetOwner(), Class: a.GetClass(),
+		FromMillis: a.GetFromMillis(), UntilMillis: a.GetUntilMillis(), Ended: a.GetEnded(),
+	}
+}
+
+// Mutual reports whether b is the second direction of a, however far each has got.
+func Mutual(a, b *registrypb.Agreement) bool {
+	opposite := Opposite(a)
+	return a.GetAmends() == "" && a.GetByMedia() == nil && b.GetId() == opposite.GetId() && sameTerms(b, opposite) && a.GetEnded() == b.GetEnded()
+}
+
+// WaitsFor reports whether a centre is a party to an agreement that it has not approved, and that nobody has ended.
+func WaitsFor(a *registrypb.Agreement, code string) bool {
+	asOwner := a.GetOwner() == code && a.GetOwnerApprovedAtMillis() == 0
+	asHolder := a.GetHolder() == code && a.GetHolderApprovedAtMillis() == 0
+	return !a.GetEnded() && (asOwner || asHolder)
 }
 
 // sameTerms reports whether two agreements say the same, whoever has approved them.

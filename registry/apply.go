@@ -265,6 +265,10 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.closeCentre(k.CloseCentre)
 	case *registrypb.Command_ChangeDivisions:
 		return t.changeDivisions(k.ChangeDivisions)
+	case *registrypb.Command_PutRegion:
+		return t.putRegion(k.PutRegion)
+	case *registrypb.Command_DecideRegion:
+		return t.decideRegion(k.DecideRegion)
 	case *registrypb.Command_ConsentDivisions:
 		return t.consentDivisions(k.ConsentDivisions)
 	case *registrypb.Command_RecoverNetwork:

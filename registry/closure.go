@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -205,9 +204,7 @@ func (t *tx) passAgreements(from, to string) {
 			continue
 		case a.GetOwner() == from && a.GetHolder() != to && a.GetByMedia() == nil && Approved(a):
 			a.Owner = to
-			parties := key(keyParties, to, a.GetHolder())
-			ids, _ := t.value(parties)
-			t.setValue(parties, append(append(bytes.Clone(ids), a.GetId()...), 0))
+			t.fileAgreement(a)
 		default:
 			a.Ended = true
 		}

@@ -161,6 +161,10 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(k.ChangeDivisions), unknownInEach(k.ChangeDivisions.GetRows()))
 	case *registrypb.Command_ConsentDivisions:
 		return unknownIn(k.ConsentDivisions)
+	case *registrypb.Command_PutRegion:
+		return max(unknownIn(k.PutRegion, k.PutRegion.GetPlan()), unknownInEach(k.PutRegion.GetPlan().GetCentres()))
+	case *registrypb.Command_DecideRegion:
+		return unknownIn(k.DecideRegion)
 	case *registrypb.Command_DeclareLoss:
 		return max(unknownIn(k.DeclareLoss, k.DeclareLoss.GetManifest()), unknownInEach(k.DeclareLoss.GetLacks()))
 	case *registrypb.Command_GiveUp:

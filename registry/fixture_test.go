@@ -59,6 +59,10 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_ChangeDivisions{ChangeDivisions: k}
 	case *registrypb.ClosureStep:
 		c.Kind = &registrypb.Command_CloseCentre{CloseCentre: k}
+	case *registrypb.Region:
+		c.Kind = &registrypb.Command_PutRegion{PutRegion: k}
+	case *registrypb.DecideRegion:
+		c.Kind = &registrypb.Command_DecideRegion{DecideRegion: k}
 	case *registrypb.ConsentDivisions:
 		c.Kind = &registrypb.Command_ConsentDivisions{ConsentDivisions: k}
 	case *registrypb.InviteMember:

@@ -130,6 +130,7 @@ const (
 	keyTransferOpen = 0xc9 // the same → nothing, until it is complete or withdrawn
 
 	keyDivisions = 0x90 // one value: DivisionState
+	keyRegion    = 0x91 // code of a superior → Region
 
 	keyProfile = 0xda // code, serial → Profile
 	keyRefund  = 0xdb // centre, ID of a request, ID of a restore → RefundRestore

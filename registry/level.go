@@ -42,6 +42,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetPutRemainsSearch() != nil {
 		return remainsSearchLevel
 	}
+	if c.GetPutRegion() != nil || c.GetDecideRegion() != nil {
+		return regionLevel
+	}
 	if c.GetPutImportReport() != nil {
 		return importReportLevel
 	}

@@ -212,6 +212,12 @@ func (g *scribe) kind() proto.Message {
 		}
 		return g.itemRoots(code)
 	}
+	if g.seldom(80) {
+		if g.seldom(2) {
+			return testRegionDecision(code, g.random.IntN(2), pick(g, hangzhou, code), g.seldom(4))
+		}
+		return testRegion(code, g.serial(code), g.random.IntN(2), pick(g, "+330302 330300 330303", "330102 330302 330100"), "330303 330302")
+	}
 	if g.seldom(60) {
 		return testLeftOut(code, g.record(code).Seq, g.seldom(2), 2, 4)
 	}
