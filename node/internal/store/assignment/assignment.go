@@ -57,6 +57,11 @@ func (f *Facts) Class(r *registrypb.Repository) *registrypb.ProtectionClass {
 	return registry.ClassOf(f.protection, r.GetClass())
 }
 
+// ClassNamed returns what a protection class asks of a placement.
+func (f *Facts) ClassNamed(name string) placement.Class {
+	return classOf(registry.ClassOf(f.protection, name))
+}
+
 // Situation returns what the choice of holders for a repository rests on.
 func (f *Facts) Situation(r *registrypb.Repository) (placement.Situation, error) {
 	s := placement.Situation{Repository: r.GetId(), Class: classOf(f.Class(r)), Owner: f.centre(r.GetOwner()), OwnerThere: f.ownerThere(r.GetOwner())}
