@@ -7,6 +7,7 @@ import (
 
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 )
 
@@ -36,6 +37,13 @@ func (s *Service) CheckProposal(ctx context.Context, req *nodepb.ProposeUnitAgre
 	d, err := s.draftProposal(ctx, req)
 	if err != nil {
 		return err
+	}
+	if s.isProposed(d) {
+		entry, err := s.showUnit(rpc.CallerOf(ctx).Subject, req.GetId())
+		if err != nil {
+			return err
+		}
+		return &rpc.Stored{Reply: entry}
 	}
 	return s.checkUnit(ctx, d)
 }

@@ -285,6 +285,9 @@ func (s RegistrantsServer) Change(ctx context.Context, req *nodepb.ChangeUnitReq
 	if err != nil {
 		return nil, err
 	}
+	if s.isEntered(req, d) {
+		return s.showUnit(rpc.CallerOf(ctx).Subject, req.GetId())
+	}
 	return s.putUnit(ctx, d)
 }
 
