@@ -42,6 +42,16 @@ type (
 // the node was started. A directory that belongs to a network gives [ErrEnrolled].
 func Found(cfg config.Config, o FoundOptions) (*Founded, error) { return cluster.Found(cfg, o) }
 
+// FoundedAs returns what [Found] has returned, if it has made the data directory with the same options. Any other directory of a
+// network gives [ErrEnrolled].
+func FoundedAs(cfg config.Config, o FoundOptions) (*Founded, error) { return cluster.FoundedAs(cfg, o) }
+
+// EnrolledWith returns what [Enrol] has returned, if it has made the data directory with that token; an empty one stands for any. Any
+// other directory of a network gives [ErrEnrolled].
+func EnrolledWith(cfg config.Config, token string) (*Enrolled, error) {
+	return cluster.EnrolledWith(cfg, token)
+}
+
 // CheckConfig returns what [Found] would refuse in a configuration that [config.Load] has accepted. It writes nothing.
 func CheckConfig(cfg config.Config) error { return cluster.CheckConfig(cfg) }
 

@@ -106,7 +106,7 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
 		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueItems,
 		n.base.Storage.DueDeletions, n.base.Storage.DueFormerCopies, sv.Openings.Due, n.chains().Due, sv.Guard.Due, n.dueVoters,
-		sv.Recovery.DueSheet, sv.Cluster.DueDate,
+		sv.Recovery.DueSheet, sv.Cluster.DueDate, sv.Regions.Due,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
@@ -26,12 +27,18 @@ func (s inboxService) List(ctx context.Context, req *nodepb.DueRequest) (*nodepb
 		items = append(items, s.n.services.Staffing.Due(ctx, time.Now())...)
 	}
 	for _, r := range s.n.reviews.List(time.Now()) {
-		if r.Open() {
-			underReview[r.Subject], underReview[r.Subject+"-r"], underReview[r.Subject+"@"+s.n.cfg.Centre] = true, true, true
+		if !r.Open() {
+			continue
+		}
+		underReview[r.Subject], underReview[r.Subject+"-r"], underReview[r.Subject+"@"+s.n.cfg.Centre] = true, true, true
+
+		accepted, _ := dualcontrol.CallOf(r).Request.(*nodepb.AcceptAgreementsRequest)
+		for _, a := range accepted.GetAgreements() {
+			underReview[a.GetId()] = true
 		}
 	}
 	items = slices.DeleteFunc(items, func(i *nodepb.DueItem) bool {
-		return underReview[i.GetSubject()] && slices.Contains([]string{"agreement", "password", "enrolment"}, i.GetKind())
+		return underReview[i.GetSubject()] && slices.Contains([]string{"agreement", "password", "enrolment", "region"}, i.GetKind())
 	})
 	if !access.Allowed(nodepb.Uses_List_FullMethodName, caller.Subject.Roles) { // the roles that may read every kind of title
 		withoutTitles(items)

@@ -31,7 +31,7 @@ func (n *Node) preconditions() call.Checks {
 	for _, s := range []interface{ Preconditions() call.Checks }{
 		accountsService{n: n}, sv.Cluster, sv.Units, sv.Amendments, sv.Successions, sv.Retrieval, sv.Conversion, sv.Purge, sv.Recovery, sv.Transfers,
 		sv.Rollbacks, sv.Reinstate, sv.Volumes, sv.Administration, sv.Offline, sv.Openings, sv.Corrections, n.chains(), sv.SingleSignOn, sv.Staffing,
-		sv.Superior, sv.Imports, sv.Guard, sv.Replacement, sv.Decisions, sv.Loss, sv.Offsite, sv.Corroboration,
+		sv.Superior, sv.Imports, sv.Guard, sv.Replacement, sv.Decisions, sv.Loss, sv.Offsite, sv.Corroboration, sv.Regions,
 	} {
 		maps.Copy(all, s.Preconditions())
 	}

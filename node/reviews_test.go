@@ -144,6 +144,7 @@ func TestAnApprovalCarriesOutTheAction(t *testing.T) {
 		if next := prepare(t); next == id {
 			t.Fatal("the second repeat has the same review")
 		}
+		approveAs(t, o.security, id, "done")
 		wantRotations(t, 1)
 	})
 	step("a suspended preparer's request is not approved", func(t *testing.T) {
@@ -222,11 +223,20 @@ func TestAnApprovalCarriesOutTheAction(t *testing.T) {
 		if err := errors.Join(err, put(now)); err != nil {
 			t.Fatal(err)
 		}
-		approveAs(t, o.registrar, waitingID(t, put(a)), "done")
+		if err := put(a); err != nil {
+			t.Errorf("a proposal with nothing left to do: %v; want no review", err)
+		}
 		now.Ended = true
 		approveAs(t, o.registrar, waitingID(t, put(now)), "done")
 		if err := put(a); !errors.Is(err, registry.ErrAgreementExists) {
 			t.Errorf("an ended agreement is approved again: %v", err)
+		}
+	})
+	step("nobody is asked for what is so already", func(t *testing.T) {
+		_, errLimit := o.security.Accounts.Limit(ctx, &nodepb.LimitRequest{Account: "custodian"})
+		_, errStaffing := o.security.Staffing.Change(ctx, &nodepb.ChangeStaffingRequest{Staffing: string(account.Separate)})
+		if err := errors.Join(errLimit, errStaffing); err != nil {
+			t.Error(err)
 		}
 	})
 	step("nobody is asked for what would fail", func(t *testing.T) {

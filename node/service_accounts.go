@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/holdings/inspection"
@@ -213,13 +215,23 @@ func (s accountsService) Preconditions() call.Checks {
 			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
 				return err
 			}
+			if a, _ := s.n.accounts.Get(req.GetAccount()); a.Closed && a.UndoUntil.IsZero() { // else closing it is not final yet
+				return &rpc.Stored{Reply: s.view(a)}
+			}
 			return s.n.services.Staffing.CheckClose(req.GetAccount())
 		}),
 		nodepb.Accounts_Limit_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.LimitRequest) error {
 			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
 				return err
 			}
-			return s.n.limit(req, func(string, identity.Limits) error { return nil })
+			if err := s.n.limit(req, func(string, identity.Limits) error { return nil }); err != nil {
+				return err
+			}
+			a, _ := s.n.accounts.Get(req.GetAccount())
+			if now := s.view(a); proto.Equal(cmp.Or(now.GetLimits(), &nodepb.Limits{}), cmp.Or(req.GetLimits(), &nodepb.Limits{})) {
+				return &rpc.Stored{Reply: now}
+			}
+			return nil
 		}),
 	}
 }

@@ -31,6 +31,7 @@ import (
 	"dengbei/node/internal/network/corroboration"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/region"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/internal/people/matters"
@@ -138,6 +139,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterWitnessingServer(s, witnessing.Server{Service: n.services.Witnessing})
 	nodepb.RegisterNetworkServer(s, n.networkService())
 	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.services.Cluster})
+	nodepb.RegisterRegionsServer(s, region.Server{Service: n.services.Regions})
 	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.services.Recovery, Papers: n.services.Certificates})
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.services.Ingest})
 	nodepb.RegisterAmendmentsServer(s, amendment.Server{Service: n.services.Amendments})

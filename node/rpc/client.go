@@ -77,6 +77,7 @@ type Client struct {
 
 	LaterDecisions nodepb.LaterDecisionsClient
 	Corroboration  nodepb.CorroborationClient
+	Regions        nodepb.RegionsClient
 	Losses         nodepb.LossesClient
 
 	Placement     nodepb.PlacementClient
@@ -256,6 +257,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 
 		LaterDecisions: nodepb.NewLaterDecisionsClient(conn),
 		Corroboration:  nodepb.NewCorroborationClient(conn),
+		Regions:        nodepb.NewRegionsClient(conn),
 		Losses:         nodepb.NewLossesClient(conn),
 
 		Placement:     nodepb.NewPlacementClient(conn),

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// Stored is what the Review of a [ServerConfig] returns for the repeat of a call that its approval has carried out. The caller gets Reply,
-// and the handler does not run.
+// Stored is what the Review of a [ServerConfig] returns for the repeat of a call that its approval has carried out, or for a call that has
+// nothing left to do. The caller gets Reply, and the handler does not run.
 type Stored struct{ Reply any }
 
 // Error implements error.

@@ -22,7 +22,7 @@ func nodeGroups() []group {
 		{"render", []string{"."}},
 		{"trust", []string{"vouch", "signer", "keyring", "approval", "ledger", "chain", "replica"}},
 		{"store", []string{"assignment", "volumes", "objectstore", "filestore", "fetch", "snapshotpath", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
-		{"network", []string{"gossip", "witness", "relay", "reach", "corroboration", "checkpoint", "cluster", "upgrade", "witnessing", "integrity", "offsite"}},
+		{"network", []string{"gossip", "witness", "relay", "reach", "corroboration", "checkpoint", "cluster", "upgrade", "witnessing", "integrity", "offsite", "region"}},
 		{"holdings", []string{"clamd", "inspection", "scheduling", "visibility", "recordinfo", "suspect", "certificates", "pagemerge", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
 		{"accession", []string{"pagecount", "importfolder", "importplan", "importreport", "exclusion", "leftover", "continuity", "amendment", "series", "ingest", "conversion", "rescan", "remainder", "importer"}},

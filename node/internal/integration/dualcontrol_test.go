@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/access"
+	"dengbei/registry/registrypb"
 )
 
 // twoOfficerMethods returns an empty request of each.
@@ -63,7 +64,10 @@ func eachValue(m protoreflect.Message, path string, f func(path string)) {
 }
 
 func TestTheSentenceOfAReviewCoversEveryField(t *testing.T) {
-	assigned := []string{"agreement.owner_approved_at_millis", "agreement.holder_approved_at_millis"} // the node drops them
+	assigned := []string{ // the node drops them
+		"agreement.owner_approved_at_millis", "agreement.holder_approved_at_millis",
+		"agreements.owner_approved_at_millis", "agreements.holder_approved_at_millis",
+	}
 	raw, english := regexp.MustCompile(`\[\w+: |[{}]`), regexp.MustCompile(`[a-z]{3}`)
 	for _, lang := range []string{"zh-CN", "en"} {
 		for method, request := range twoOfficerMethods(t) {
@@ -116,6 +120,9 @@ func TestAReviewHasLabelledLinesWithoutIDs(t *testing.T) {
 
 	answer := &nodepb.AnswerImportRequest{Id: "0123456789ab", Items: []string{"a"}, Answer: "cleared", Reason: "已核实。⟨上级⟩\t同意"}
 	wantEqual(t, "the lines", say("zh-CN", "Imports/Answer", answer), "事项|答复存量导入中的 1 件：予以导入。\n理由|“已核实。⟨上级⟩\ufffd同意”。\n")
+
+	several := say("en", "Network/AcceptAgreements", &nodepb.AcceptAgreementsRequest{Agreements: []*registrypb.Agreement{{Id: "a"}, {Id: "b"}}})
+	wantEqual(t, "the agreements with a label", strings.Count(several, "Action|Agree"), 2)
 
 	raw := regexp.MustCompile(`\[\w+: |[{}⟦⟧⟨⟩]|\|[。.]?\n|^\|`)
 	for method, request := range twoOfficerMethods(t) {

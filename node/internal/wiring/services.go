@@ -61,6 +61,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/region"
 	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/matters"
@@ -291,6 +292,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos, Quarantine: p.Quarantine,
 		Items: s.Lists,
 	})
+	s.Regions = region.New(region.Config{Centre: c.Config.Centre, Serial: p.Network.GetMember().GetSerial(), Ledger: c.Ledger, Cluster: s.Cluster})
 	s.Certificates = &certificates.Server{Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Info: s.Info, Corroboration: s.Corroboration}
 	s.Records = records.New(records.Config{
 		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,

@@ -57,6 +57,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/region"
 	"dengbei/node/internal/network/relay"
 	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/internal/network/witnessing"
@@ -161,6 +162,7 @@ type Services struct {
 	Checkpoint     *checkpoint.Service
 	Lister         *itemlist.Lister
 	Cluster        *cluster.Service
+	Regions        *region.Service
 	Declared       replacement.Store // loaded by the caller, before Raft starts
 	Programs       upgrade.Answers   // asked by the caller, once Raft starts
 	Upgrade        *upgrade.Service

@@ -154,6 +154,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterRecoverySheetsServer(server, nodepb.UnimplementedRecoverySheetsServer{})
 	nodepb.RegisterShortfallsServer(server, nodepb.UnimplementedShortfallsServer{})
 	nodepb.RegisterCorroborationServer(server, nodepb.UnimplementedCorroborationServer{})
+	nodepb.RegisterRegionsServer(server, nodepb.UnimplementedRegionsServer{})
 	nodepb.RegisterSuperiorsServer(server, nodepb.UnimplementedSuperiorsServer{})
 	nodepb.RegisterAccountRescueServer(server, nodepb.UnimplementedAccountRescueServer{})
 	nodepb.RegisterFullTextServer(server, nodepb.UnimplementedFullTextServer{})

@@ -23,7 +23,6 @@ func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, erro
 	var items []*nodepb.DueItem
 	for _, a := range all {
 		proposed := max(a.GetOwnerApprovedAtMillis(), a.GetHolderApprovedAtMillis())
-		own := a.GetOwner() == s.cfg.Centre && a.GetOwnerApprovedAtMillis() == 0 || a.GetHolder() == s.cfg.Centre && a.GetHolderApprovedAtMillis() == 0
 		until := a.GetUntilMillis()
 		goesOn := func(b *registrypb.Agreement) bool {
 			same := registry.Covers(b, a.GetClass()) || a.GetByMedia() != nil && registry.Ships(b, a.GetClass())
@@ -35,7 +34,7 @@ func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, erro
 		}
 		switch {
 		case a.GetOwner() != s.cfg.Centre && a.GetHolder() != s.cfg.Centre, a.GetEnded():
-		case own:
+		case registry.WaitsFor(a, s.cfg.Centre):
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), Target: partner, SinceMillis: proposed},
 				message.New("due.agreement_proposed", "holder", a.GetHolder(), "owner", a.GetOwner())))
 		case until != 0 && registry.InForce(a, now.UnixMilli()) && until < horizon.UnixMilli() && !slices.ContainsFunc(all, goesOn):
@@ -48,34 +47,69 @@ func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, erro
 
 // PutAgreement proposes or approves an agreement between two centres, or ends it, for the one whose node this is.
 func (s NetworkServer) PutAgreement(ctx context.Context, req *nodepb.PutAgreementRequest) (*nodepb.PutAgreementReply, error) {
-	a := req.GetAgreement()
-	if err := s.checkParty(ctx, a); err != nil {
+	if err := s.checkParty(ctx, req.GetAgreement()); err != nil {
 		return nil, err
 	}
 	if err := s.ledger.AwaitFounded(ctx); err != nil {
 		return nil, err
 	}
-	directions := []*registrypb.Agreement{a}
-	if req.GetMutual() {
-		if a.GetByMedia() != nil || a.GetAmends() != "" {
-			return nil, fmt.Errorf("a mutual agreement is between two members, and amends none: %w", rpc.ErrInvalid)
-		}
-		directions = append(directions, &registrypb.Agreement{
-			Id: a.GetId() + "-r", Owner: a.GetHolder(), Holder: a.GetOwner(), Class: a.GetClass(),
-			FromMillis: a.GetFromMillis(), UntilMillis: a.GetUntilMillis(), Ended: a.GetEnded(),
-		})
-	}
-	for _, d := range directions { // after a failure between the two, the same request completes them
-		put := &registrypb.PutAgreement{Agreement: d, By: s.cfg.Centre}
-		if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: put}}); err != nil {
-			return nil, err
-		}
-	}
-	now, err := s.ledger.State().Agreement(a.GetId())
+	directions, err := directionsOf(req)
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.PutAgreementReply{Agreement: now}, nil
+	now, err := s.putAgreements(ctx, directions)
+	if err != nil {
+		return nil, err
+	}
+	return agreementReply(now), nil
+}
+
+// directionsOf returns the agreement of a request, and the opposite one if it is mutual.
+func directionsOf(req *nodepb.PutAgreementRequest) ([]*registrypb.Agreement, error) {
+	a := req.GetAgreement()
+	if !req.GetMutual() {
+		return []*registrypb.Agreement{a}, nil
+	}
+	if a.GetByMedia() != nil || a.GetAmends() != "" {
+		return nil, fmt.Errorf("a mutual agreement is between two members, and amends none: %w", rpc.ErrInvalid)
+	}
+	return []*registrypb.Agreement{a, registry.Opposite(a)}, nil
+}
+
+func agreementReply(directions []*registrypb.Agreement) *nodepb.PutAgreementReply {
+	reply := &nodepb.PutAgreementReply{Agreement: directions[0]}
+	if len(directions) > 1 {
+		reply.Opposite = directions[1]
+	}
+	return reply
+}
+
+// putAgreements says each in this centre's name, and returns them as they stand then. After a failure between two, the same request
+// completes them.
+func (s *Service) putAgreements(ctx context.Context, all []*registrypb.Agreement) (now []*registrypb.Agreement, _ error) {
+	for _, a := range all {
+		put := &registrypb.PutAgreement{Agreement: a, By: s.cfg.Centre}
+		if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: put}}); err != nil {
+			return nil, err
+		}
+		stands, err := s.ledger.State().Agreement(a.GetId())
+		if err != nil {
+			return nil, err
+		}
+		now = append(now, stands)
+	}
+	return now, nil
+}
+
+// hasSaid reports whether this centre has proposed, approved or ended all of some agreements as asked. known has each as it is
+// registered, or nil.
+func (s *Service) hasSaid(asked, known []*registrypb.Agreement) bool {
+	for i, a := range asked {
+		if known[i] == nil || known[i].GetEnded() != a.GetEnded() || registry.WaitsFor(known[i], s.cfg.Centre) {
+			return false
+		}
+	}
+	return true
 }
 
 // Agreements lists the agreements that this centre is a party to.

@@ -92,6 +92,10 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.CloseCentre.GetBy()
 	case *registrypb.Command_ConsentDivisions:
 		code = k.ConsentDivisions.GetCode()
+	case *registrypb.Command_PutRegion:
+		code = k.PutRegion.GetSuperior()
+	case *registrypb.Command_DecideRegion:
+		code = k.DecideRegion.GetBy()
 	case *registrypb.Command_PutDrill:
 		code = k.PutDrill.GetCentre()
 	case *registrypb.Command_PutStep:

@@ -50,7 +50,7 @@ const founderSerial = 1
 // the node was started. A directory that belongs to a network gives [datadir.ErrEnrolled].
 func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 	if o.Origin == "" {
-		o.Origin = o.Name + "/registry/1"
+		o.Origin = defaultOrigin(o.Name)
 	}
 	divisions, err := checkFounder(cfg)
 	if err != nil {
@@ -101,6 +101,7 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 	}
 	err = datadir.SaveNetwork(cfg, &nodepb.EnrolReply{
 		Network: o.Name, Origin: o.Origin, Member: member, CaCertificate: ca.Cert.Raw, Members: []*registrypb.Member{member},
+		FoundingQuorum: &o.Quorum,
 	})
 	if err != nil {
 		return nil, err
@@ -331,7 +332,8 @@ func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address s
 			return nil, err
 		}
 	}
-	reply.GossipKey = nil
+	hash := t.SecretHash()
+	reply.GossipKey, reply.TokenSha256 = nil, hash[:]
 	if err := datadir.SaveNetwork(cfg, reply); err != nil {
 		return nil, err
 	}

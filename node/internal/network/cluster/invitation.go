@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
@@ -158,6 +159,14 @@ const (
 	longestInvitation = 30 * 24 * time.Hour
 )
 
+// CheckValidity refuses a lifetime that no invitation can have. 0 stands for the default.
+func CheckValidity(seconds int64) error {
+	if seconds < 0 || seconds > int64(longestInvitation/time.Second) {
+		return fmt.Errorf("an invitation is valid for 1 second to %s: %w", longestInvitation, rpc.ErrInvalid)
+	}
+	return nil
+}
+
 // invitedDivisions returns the rows that enter the division of an invitation in the table, or why it cannot be invited. It changes nothing.
 func (s *Service) invitedDivisions(req *nodepb.InviteRequest) ([]*registrypb.Division, error) {
 	return s.ledger.State().DivisionEntry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName())
@@ -182,6 +191,29 @@ func (s *Service) NewToken(code string, ca *x509.Certificate) (identity.Token, e
 
 // InviteWith is [NetworkServer.Invite] with a given token, or with a new one if that is nil.
 func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, token *identity.Token) (*nodepb.InviteReply, error) {
+	if token == nil {
+		ca, err := s.CA(ctx)
+		if err != nil {
+			return nil, err
+		}
+		fresh, err := s.NewToken(req.GetCode(), ca.Cert)
+		if err != nil {
+			return nil, err
+		}
+		token = &fresh
+	}
+
+	hash := token.SecretHash()
+	reply, err := s.InviteByHash(ctx, req, hash[:])
+	if err != nil {
+		return nil, err
+	}
+	reply.Token = token.String()
+	return reply, nil
+}
+
+// InviteByHash registers an invitation whose token somebody else has. The reply has none.
+func (s *Service) InviteByHash(ctx context.Context, req *nodepb.InviteRequest, tokenSHA256 []byte) (*nodepb.InviteReply, error) {
 	ca, err := s.CA(ctx)
 	if err != nil {
 		return nil, err
@@ -194,13 +226,10 @@ func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, tok
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
-	valid := time.Duration(req.GetValidSeconds()) * time.Second
-	if valid == 0 {
-		valid = defaultInvitation
+	if err := CheckValidity(req.GetValidSeconds()); err != nil {
+		return nil, err
 	}
-	if valid < time.Second || valid > longestInvitation {
-		return nil, fmt.Errorf("an invitation is valid for 1 second to %s: %w", longestInvitation, rpc.ErrInvalid)
-	}
+	valid := cmp.Or(time.Duration(req.GetValidSeconds())*time.Second, defaultInvitation)
 	reply := &nodepb.InviteReply{ExpiresAtMillis: s.ledger.Date().Add(valid).UnixMilli()}
 	active, err := s.ledger.State().Member(req.GetCode())
 	switch {
@@ -221,16 +250,8 @@ func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, tok
 	if err != nil {
 		return nil, err
 	}
-	if token == nil {
-		fresh, err := s.NewToken(req.GetCode(), ca.Cert)
-		if err != nil {
-			return nil, err
-		}
-		token = &fresh
-	}
-	hash := token.SecretHash()
 	invite := &registrypb.InviteMember{
-		TokenSha256: hash[:], Code: req.GetCode(), Voter: req.GetVoter(), ExpiresAtMillis: reply.GetExpiresAtMillis(),
+		TokenSha256: tokenSHA256, Code: req.GetCode(), Voter: req.GetVoter(), ExpiresAtMillis: reply.GetExpiresAtMillis(),
 		Replaces: reply.GetRevokedServerId(),
 	}
 	if invite.Signature, err = ca.Sign(registry.InvitationStatement(s.network.GetOrigin(), invite)); err != nil {
@@ -239,6 +260,6 @@ func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, tok
 	if _, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_InviteMember{InviteMember: invite}}); err != nil {
 		return nil, err
 	}
-	reply.Token, reply.ExpiresAtMillis = token.String(), s.ledger.Now().Add(valid).UnixMilli() // people go by the clock
+	reply.ExpiresAtMillis = s.ledger.Now().Add(valid).UnixMilli() // people go by the clock
 	return reply, nil
 }

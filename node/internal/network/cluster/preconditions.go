@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,7 +19,8 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// The methods in this file refuse a request before a second officer is asked to approve it. They change nothing.
+// The methods in this file refuse a request before a second officer is asked to approve it, or answer one that has nothing left to do.
+// They change nothing.
 
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
@@ -31,6 +31,7 @@ func (s *Service) Preconditions() call.Checks {
 		nodepb.Network_RotateGossipKey_FullMethodName:  func(ctx context.Context, _ proto.Message) error { return s.CheckCA(ctx) },
 		nodepb.Network_RotateCA_FullMethodName:         call.CheckOf(s.CheckCARotation),
 		nodepb.Network_PutAgreement_FullMethodName:     call.CheckOf(s.CheckAgreement),
+		nodepb.Network_AcceptAgreements_FullMethodName: call.CheckOf(s.CheckAcceptance),
 		nodepb.Network_AutoApprove_FullMethodName:      call.CheckOf(s.CheckAutoApproval),
 		nodepb.Network_Invite_FullMethodName:           call.CheckOf(s.CheckInvitation),
 		nodepb.Network_ChangeVote_FullMethodName:       call.CheckOf(s.CheckVote),
@@ -41,33 +42,65 @@ func (s *Service) Preconditions() call.Checks {
 
 // CheckAgreement checks a request for [NetworkServer.PutAgreement].
 func (s *Service) CheckAgreement(ctx context.Context, req *nodepb.PutAgreementRequest) error {
-	a := req.GetAgreement()
-	if err := s.checkParty(ctx, a); err != nil {
+	directions, err := directionsOf(req)
+	if err != nil {
 		return err
+	}
+	known, err := s.checkAgreements(ctx, directions)
+	if err == nil && s.hasSaid(directions, known) {
+		return &rpc.Stored{Reply: agreementReply(known)}
+	}
+	return err
+}
+
+// checkAgreements refuses what this centre cannot say of some agreements. It returns each as it is registered, or nil.
+func (s *Service) checkAgreements(ctx context.Context, all []*registrypb.Agreement) (known []*registrypb.Agreement, _ error) {
+	for _, a := range all {
+		if err := s.checkParty(ctx, a); err != nil {
+			return nil, err
+		}
 	}
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
-		return err
+		return nil, err
 	}
-	put := &registrypb.PutAgreement{Agreement: a, By: s.cfg.Centre}
-	if err := s.ledger.Check(&registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: put}}); err != nil {
-		return err
-	}
-	if a.GetOwner() == a.GetHolder() || a.GetUntilMillis() != 0 && a.GetUntilMillis() <= a.GetFromMillis() {
-		return fmt.Errorf("agreement %s needs two different centres, and must end after it begins: %w", a.GetId(), registry.ErrMalformed)
-	}
-	state := s.ledger.State()
-	known, err := state.Agreement(a.GetId())
-	if err == nil { // only its approvals and its end can change
-		same := proto.CloneOf(a)
-		same.OwnerApprovedAtMillis, same.HolderApprovedAtMillis = known.GetOwnerApprovedAtMillis(), known.GetHolderApprovedAtMillis()
-		if same.Ended = known.GetEnded(); !proto.Equal(same, known) || known.GetEnded() && !a.GetEnded() {
-			return fmt.Errorf("agreement %s: %w", a.GetId(), registry.ErrAgreementExists)
+
+	for _, a := range all {
+		put := &registrypb.PutAgreement{Agreement: a, By: s.cfg.Centre}
+		if err := s.ledger.Check(&registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: put}}); err != nil {
+			return nil, err
 		}
-		return nil
+		if a.GetOwner() == a.GetHolder() || a.GetUntilMillis() != 0 && a.GetUntilMillis() <= a.GetFromMillis() {
+			return nil, fmt.Errorf("agreement %s needs two different centres, and must end after it begins: %w", a.GetId(), registry.ErrMalformed)
+		}
+
+		registered, err := s.ledger.State().Agreement(a.GetId())
+		switch {
+		case err == nil:
+			err = checkAnswer(registered, a)
+		case errors.Is(err, registry.ErrNotFound):
+			registered, err = nil, s.checkProposal(a)
+		}
+		if err != nil {
+			return nil, err
+		}
+		known = append(known, registered)
 	}
-	if !errors.Is(err, registry.ErrNotFound) {
-		return err
+	return known, nil
+}
+
+// checkAnswer refuses to change anything of a registered agreement but its approvals and its end.
+func checkAnswer(known, a *registrypb.Agreement) error {
+	same := proto.CloneOf(a)
+	same.OwnerApprovedAtMillis, same.HolderApprovedAtMillis = known.GetOwnerApprovedAtMillis(), known.GetHolderApprovedAtMillis()
+	if same.Ended = known.GetEnded(); !proto.Equal(same, known) || known.GetEnded() && !a.GetEnded() {
+		return fmt.Errorf("agreement %s: %w", a.GetId(), registry.ErrAgreementExists)
 	}
+	return nil
+}
+
+// checkProposal checks an agreement that is not registered yet.
+func (s *Service) checkProposal(a *registrypb.Agreement) error {
+	state := s.ledger.State()
 	if old, _ := state.Agreement(a.GetAmends()); a.GetAmends() != "" && (old.GetOwner() != a.GetOwner() || old.GetHolder() != a.GetHolder()) {
 		return fmt.Errorf("agreement %s amends %.64q, which is no agreement between the same centres: %w", a.GetId(), a.GetAmends(), registry.ErrMalformed)
 	}
@@ -99,8 +132,8 @@ func (s *Service) CheckInvitation(ctx context.Context, req *nodepb.InviteRequest
 	if err := s.CheckCA(ctx); err != nil {
 		return err
 	}
-	if valid := req.GetValidSeconds(); valid < 0 || valid > int64(longestInvitation/time.Second) {
-		return fmt.Errorf("an invitation is valid for 1 second to %s: %w", longestInvitation, rpc.ErrInvalid)
+	if err := CheckValidity(req.GetValidSeconds()); err != nil {
+		return err
 	}
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
@@ -125,6 +158,13 @@ func (s *Service) CheckVote(ctx context.Context, req *nodepb.ChangeVoteRequest) 
 		return err
 	}
 	defer done()
+	if m.GetVoter() == req.GetVoter() {
+		status, err := s.memberStatus(m)
+		if err != nil {
+			return err
+		}
+		return &rpc.Stored{Reply: status[0]}
+	}
 	c, err := s.voteCommand(ctx, m, req.GetVoter())
 	if err != nil {
 		return err

@@ -57,6 +57,13 @@ func withoutAssigned(request proto.Message) proto.Message {
 		put.Agreement.OwnerApprovedAtMillis, put.Agreement.HolderApprovedAtMillis = 0, 0
 		return put
 	}
+	if accept, ok := request.(*nodepb.AcceptAgreementsRequest); ok {
+		accept = proto.CloneOf(accept)
+		for _, a := range accept.GetAgreements() {
+			a.OwnerApprovedAtMillis, a.HolderApprovedAtMillis = 0, 0
+		}
+		return accept
+	}
 	return request
 }
 

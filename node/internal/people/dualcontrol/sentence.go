@@ -121,7 +121,11 @@ func (w writer) field(m protoreflect.Message, f protoreflect.FieldDescriptor, fo
 		values[i] = w.value(f, list.Get(i), format)
 	}
 	if w.inLines && f.Message() != nil && format == "" {
-		return strings.Join(values, "\n\t")
+		label := ""
+		if len(values) > 0 && strings.Contains(values[0], "\t") { // each has labels of its own, and the next must not stand under the last
+			label = w.texts["label.action"]
+		}
+		return strings.Join(values, "\n"+label+"\t")
 	}
 	return strings.Join(values, w.texts["comma"])
 }

@@ -105,9 +105,11 @@ func (s *Service) DecideAsCaller(ctx context.Context, req *nodepb.DecideReviewRe
 	} else if r.By != caller.Account && !slices.ContainsFunc(deciders(r.Act), caller.Has) {
 		return nil, fmt.Errorf("review %s is for the role %s: %w", r.ID, strings.Join(access.Names(deciders(r.Act)), " or "), rpc.ErrDenied)
 	}
-	if req.GetApprove() {
+	switch repeats := r.DecidedBy == s.accountOf(caller); {
+	case repeats && req.GetApprove() && r.State == review.Done, repeats && !req.GetApprove() && r.State == review.Refused: // nothing is left to do
+	case req.GetApprove():
 		r, err = s.approve(ctx, r, reason, req.GetConfirmed())
-	} else {
+	default:
 		r, err = s.cfg.Store.Decide(r.ID, s.accountOf(caller), false, reason, time.Now())
 	}
 	if err != nil {

@@ -42,15 +42,36 @@ func New(cfg Config) *Server { return &Server{cfg: cfg} }
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Server) Preconditions() call.Checks {
 	return call.Checks{
-		nodepb.Staffing_Change_FullMethodName: call.CheckOf(s.checkChange),
+		nodepb.Staffing_Change_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.ChangeStaffingRequest) error {
+			if req.GetStaffing() == string(s.cfg.Accounts.Staffing()) {
+				return s.unchanged(ctx)
+			}
+			return s.checkChange(ctx, req)
+		}),
 		nodepb.Staffing_SetRoles_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.SetRolesRequest) error {
-			return s.setRoles(ctx, req, func(account.Account) error { return nil })
+			var asked account.Account
+			if err := s.setRoles(ctx, req, func(a account.Account) error { asked = a; return nil }); err != nil {
+				return err
+			}
+			if now, _ := s.cfg.Accounts.Get(req.GetPerson()); slices.Equal(now.Roles(), asked.Roles()) {
+				return s.unchanged(ctx)
+			}
+			return nil
 		}),
 		nodepb.Staffing_Invite_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.InviteColleagueRequest) error {
 			_, err := s.invited(ctx, req)
 			return err
 		}),
 	}
+}
+
+// unchanged answers a request that has nothing left to do, without a review.
+func (s *Server) unchanged(ctx context.Context) error {
+	reply, err := s.Show(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return &rpc.Stored{Reply: reply}
 }
 
 func (s *Server) requireSmall(ctx context.Context) error {

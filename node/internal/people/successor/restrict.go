@@ -30,6 +30,7 @@ var restricted = []string{
 	nodepb.Guards_Resume_FullMethodName, nodepb.Guards_Revert_FullMethodName,
 	nodepb.Network_Invite_FullMethodName, nodepb.Network_PrepareRemoval_FullMethodName, nodepb.Network_Remove_FullMethodName,
 	nodepb.Divisions_Import_FullMethodName, nodepb.Divisions_Consent_FullMethodName,
+	nodepb.Regions_Describe_FullMethodName, nodepb.Regions_Approve_FullMethodName,
 	nodepb.Closures_Offer_FullMethodName, nodepb.Closures_Accept_FullMethodName,
 
 	// Accounts, or the successor would make one without restrictions.
