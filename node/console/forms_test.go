@@ -92,6 +92,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Amendments: nodepb.NewAmendmentsClient(n), Recovery: nodepb.NewRecoveryClient(n), ImportChecks: nodepb.NewImportChecksClient(n),
 		ImportChanges: nodepb.NewImportChangesClient(n), ItemScans: nodepb.NewItemScansClient(n), Items: nodepb.NewItemsClient(n),
 		Disposals: nodepb.NewDisposalsClient(n), Rollbacks: nodepb.NewRollbacksClient(n), Guards: nodepb.NewGuardsClient(n),
+		Regions: nodepb.NewRegionsClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)

@@ -28,6 +28,8 @@ func guideName(path string, role identity.Role) string {
 	switch path { // these belong to another task than the rest of their section
 	case "copies/guard", "copies/countersign", "records/purge", "records/purge-progress":
 		return "dispose"
+	case "members/region", "members/describe-region", "members/approve-region", "members/decline-region":
+		return "region"
 	case "accounts/successor":
 		return "leave"
 	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost", "members/put-back",

@@ -28,8 +28,8 @@ func TestEveryPageLeadsIntoTheHandbook(t *testing.T) {
 			}
 		}
 	}
-	if len(languages) != 22 {
-		t.Errorf("pages link to %v; want the contents and ten tasks, in both languages", languages)
+	if len(languages) != 24 {
+		t.Errorf("pages link to %v; want the contents and eleven tasks, in both languages", languages)
 	}
 
 	for file, lang := range languages {

@@ -47,6 +47,8 @@ func jobKeys(t *testing.T) (keys []string) {
 		"staffing":    "small separate",
 		"proposal":    "setting mail recipient volume officer policy program",
 
+		"region_state": "approved declined withdrawn lapsed", "region_centre": "member invited uninvited former", "region_lack": "copies places remote",
+
 		"setting.auto-approval": "name registrant registrant.* results results.PASS results.MANUAL results.WARN except_batch valid_until",
 
 		"program":  "Tesseract LibreOffice Ghostscript veraPDF xorriso ClamAV",

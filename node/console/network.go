@@ -72,6 +72,9 @@ func (c *console) network(v *visit) error {
 	if p.Manages = p.Holder.GetMember().GetCode() == c.me.GetCode(); p.Manages {
 		p.Actions = c.jobLinks(v, "", []string{"members/invite", "divisions/import"})
 	}
+	if known := (jobConsole{c, v}).KnownDivisions(); p.Manages || routine.HasRegion(known, c.me.GetCode()) {
+		p.Actions = append(p.Actions, c.jobLinks(v, "", []string{"members/region"})...)
+	}
 	further := []string{"members/lost"} // also for the last member, whose partner waits to be recovered
 	if len(all.GetMembers()) > 1 {
 		further = []string{"members/connections", "members/lost", "members/objections"}

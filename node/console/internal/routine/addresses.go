@@ -212,6 +212,6 @@ func (r *Request) asksForAddress() bool {
 		return false
 	}
 	s := r.result(bad, r.Text("invitation.loopback"))
-	s.Actions = append(r.links("", "addresses/change"), Link{Text: r.Text("invitation.same_machine"), Href: href("members/invite", "local")})
+	s.Actions = append(r.links("", "addresses/change"), Link{Text: r.Text("invitation.same_machine"), Href: href(r.job.Path, "local")})
 	return true
 }

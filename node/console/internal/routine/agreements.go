@@ -21,13 +21,11 @@ func agreementJobs() []Job {
 		view("agreements", "Network/Agreements", "agreement list", agreements),
 		form("agreements/propose", "Network/PutAgreement", "agreement propose ID --mutual", proposeAgreement),
 		form("agreements/accept", "Network/PutAgreement", "agreement approve ID", func(r *Request) error { return answerAgreement(r, false) }),
+		form("agreements/accept-all", "Network/AcceptAgreements", "agreement approve --all", acceptAgreements),
 		form("agreements/end", "Network/PutAgreement", "agreement end ID", func(r *Request) error { return answerAgreement(r, true) }),
 		form("copies/place", "Settings/Change", "config check", setPlace),
 	}
 }
-
-// reverseSuffix ends the ID of the second direction of a mutual agreement.
-const reverseSuffix = "-r"
 
 // agreement is one direction, or both if they have the same terms and have got equally far.
 type agreement struct {
@@ -36,9 +34,7 @@ type agreement struct {
 }
 
 func opposite(a, b *registrypb.Agreement) bool {
-	return b.GetId() == a.GetId()+reverseSuffix && a.GetOwner() == b.GetHolder() && a.GetHolder() == b.GetOwner() &&
-		a.GetClass() == b.GetClass() && a.GetFromMillis() == b.GetFromMillis() && a.GetUntilMillis() == b.GetUntilMillis() &&
-		a.GetEnded() == b.GetEnded() && a.GetAmends()+b.GetAmends() == "" && a.GetByMedia() == nil && b.GetByMedia() == nil &&
+	return registry.Mutual(a, b) &&
 		(a.GetOwnerApprovedAtMillis() == 0) == (b.GetHolderApprovedAtMillis() == 0) &&
 		(a.GetHolderApprovedAtMillis() == 0) == (b.GetOwnerApprovedAtMillis() == 0)
 }
@@ -59,7 +55,7 @@ func (a agreement) over() bool {
 }
 
 func (a agreement) waitsFor(code string) bool {
-	return !a.over() && (a.GetOwner() == code && a.GetOwnerApprovedAtMillis() == 0 || a.GetHolder() == code && a.GetHolderApprovedAtMillis() == 0)
+	return !a.over() && registry.WaitsFor(a.Agreement, code)
 }
 
 // describe returns the other party, who stores for whom, and the state.
@@ -110,16 +106,19 @@ func agreements(r *Request) error {
 	if err != nil {
 		return err
 	}
-	waiting := r.waitingRequests("Network/PutAgreement")
+	inReview := r.acceptancesInReview()
 	candidates, err := r.prospects()
-	r.page.Actions = r.links("", "agreements/propose")
+	if len(r.acceptable(all, inReview)) > 1 {
+		r.page.Actions = r.links("", "agreements/accept-all")
+	}
+	r.page.Actions = append(r.page.Actions, r.links("", "agreements/propose")...)
 	s := r.table("", "agreements.none", "field.partner", "field.direction", "column.class", "people.until", "column.state", "people.action")
 	for _, a := range all {
 		partner, direction, state := a.describe(r)
 		var actions Cell
 		switch {
 		case !a.waitsFor(r.Me.GetCode()):
-		case slices.Contains(waiting, review.Describe(a.request(false))):
+		case inReview(a):
 			state.Text = r.Text("agreement.in_review")
 		default:
 			actions.Links = r.buttons(a.GetId(), "agreements/accept")
@@ -150,9 +149,17 @@ func (r *Request) waitingRequests(method string) (requests []string) {
 	return requests
 }
 
+func (r *Request) protectionClasses() (names []string, _ error) {
+	protection, err := r.Placement.Protection(r.Ctx, &nodepb.ProtectionRequest{})
+	for _, c := range protection.GetProtection().GetClasses() {
+		names = append(names, c.GetName())
+	}
+	return names, err
+}
+
 func proposeAgreement(r *Request) error {
 	partners, err1 := r.otherCentres()
-	protection, err2 := r.Placement.Protection(r.Ctx, &nodepb.ProtectionRequest{})
+	classes, err2 := r.protectionClasses()
 	known, err3 := r.agreements()
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
@@ -166,10 +173,6 @@ func proposeAgreement(r *Request) error {
 		return err
 	}
 	candidates.show(r, partners)
-	var classes []string
-	for _, c := range protection.GetProtection().GetClasses() {
-		classes = append(classes, c.GetName())
-	}
 	f := r.form()
 	a := &registrypb.Agreement{Owner: r.Me.GetCode(), Holder: f.Select("partner", "", required, partners)}
 	direction := f.Select("direction", "both", required, words(r, "direction", "both", "out", "in"))
@@ -214,6 +217,9 @@ func (a agreement) request(end bool) *nodepb.PutAgreementRequest {
 	terms.OwnerApprovedAtMillis, terms.HolderApprovedAtMillis, terms.Ended = 0, 0, end
 	return &nodepb.PutAgreementRequest{Agreement: terms, Mutual: a.mutual}
 }
+
+// requestText is how a review words this centre's approval.
+func (a agreement) requestText() string { return review.Describe(a.request(false)) }
 
 func answerAgreement(r *Request, end bool) error {
 	all, err := r.agreements()

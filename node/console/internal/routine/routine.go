@@ -64,7 +64,7 @@ func form(path, method, command string, run func(*Request) error) Job {
 
 // Jobs returns all pages.
 func Jobs() []Job {
-	return slices.Concat(memberJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
+	return slices.Concat(memberJobs(), regionJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
 		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs(), batchJobs(), administrationJobs(), volumeJobs(),
 		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), lostCentreJobs(),
 		correctionJobs(), leftOutJobs(), fullTextJobs(), scanJobs(), shortfallJobs(), certifyAloneJobs())

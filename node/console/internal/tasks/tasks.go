@@ -115,6 +115,7 @@ func Kinds() map[string]Kind {
 		"sheet":      {"RecoverySheets/Confirm", "escrow/sheet", "", "", Explained},
 		"chain":      {"AuthorityChains/Install", "keys", "", "", 0},
 		"time-stamp": {"Settings/Change", "settings", "", "", Explained},
+		"region":     {"Regions/Approve", "members/region", "", "", 0},
 		"division":   {"Divisions/Consent", "divisions", "", "", 0},
 		"closure":    {"Closures/Accept", "divisions", "", "", 0},
 

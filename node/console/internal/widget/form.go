@@ -124,9 +124,14 @@ func (f *Form) Password(name string) string {
 	return f.in.Values.Get(name)
 }
 
+// Area is several lines, returned as they were typed, so that an error can name a line by its number.
+func (f *Form) Area(name, initial string, n Need) string {
+	return f.add("textarea", name, initial, n).Value
+}
+
 // Lines returns the lines that are not empty.
 func (f *Form) Lines(name string, initial []string, n Need) (lines []string) {
-	for line := range strings.Lines(f.add("textarea", name, strings.Join(initial, "\n"), n).Value) {
+	for line := range strings.Lines(f.Area(name, strings.Join(initial, "\n"), n)) {
 		if line = strings.TrimSpace(line); line != "" {
 			lines = append(lines, line)
 		}

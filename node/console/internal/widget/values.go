@@ -20,6 +20,7 @@ type Fact struct {
 type Cell struct {
 	Text, Note string
 	Code       string // an address or a digest, after the text
+	Secret     string // shown once, to be copied
 	Href       string
 	Mood       Mood
 	Links      []Link
