@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 )
 
 func networkCommand(a *cli.App) *cobra.Command {
@@ -25,7 +27,7 @@ func networkCommand(a *cli.App) *cobra.Command {
 	cmd.AddCommand(networkInitCommand(a), networkInviteCommand(a), networkMembersCommand(a), networkStatusCommand(a), networkConnectionsCommand(a),
 		networkTakeCACommand(a), networkPromoteCommand(a), networkDemoteCommand(a), networkRemoveCommand(a), networkApproveRemovalCommand(a),
 		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a), divisionCommand(a),
-		networkCertifyAloneCommand(a), networkConfirmDateCommand(a))
+		networkCertifyAloneCommand(a), networkConfirmDateCommand(a), regionCommand(a))
 	return cmd
 }
 
@@ -47,6 +49,10 @@ A city or county outside Zhejiang states its name and parent under "division" in
 				return err
 			}
 			f, err := node.Found(c, opt)
+			repeated := errors.Is(err, node.ErrEnrolled)
+			if repeated {
+				f, err = node.FoundedAs(c, opt)
+			}
 			if err != nil {
 				return fmt.Errorf("found network %s: %w", opt.Name, err)
 			}
@@ -57,6 +63,10 @@ A city or county outside Zhejiang states its name and parent under "division" in
 			}{f.ServerID, f.Origin, f.CAFingerprint}
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "network\t%s\nlog\t%s\nfirst voter\t%s\nCA fingerprint\t%s\n", opt.Name, v.Origin, v.ServerID, v.Fingerprint)
+				if repeated {
+					a.Note("this network is founded already, and nothing was changed")
+					return
+				}
 				fmt.Fprintln(w, firstSignIn)
 			})
 		},
@@ -78,7 +88,8 @@ func networkInviteCommand(a *cli.App) *cobra.Command {
 		Short: "make a single-use token that enrols the centre CODE",
 		Long: `Make a token with which the centre of this GB/T 2260 code enrols once. With --replace the centre's present identity is revoked
 by this very command: use it after a machine was lost. A centre that answers is not lost, and is not replaced: see "network remove". The
-token is a secret until it is used. A division that the table lacks is entered with --name and --parent; see "network division".`,
+token is a secret until it is used. A division that the table lacks is entered with --name and --parent; see "network division".
+For a centre that is a member the command prints no token, and exits with 0. "network region" invites several centres at once.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if valid < 0 || valid > 0 && valid < time.Second {
@@ -88,6 +99,9 @@ token is a secret until it is used. A division that the table lacks is entered w
 				r, err := c.Network.Invite(cmd.Context(), &nodepb.InviteRequest{
 					Code: args[0], Voter: voter, Replace: replace, ValidSeconds: int64(valid / time.Second), Name: name, Parent: parent, ParentName: parentName,
 				})
+				if errors.Is(err, registry.ErrActiveMember) && !replace {
+					return showInvitedMember(cmd.Context(), a, c, args[0], cmd.Flags().Changed("voter"), voter)
+				}
 				if err != nil {
 					return fmt.Errorf("invite %s: %w", args[0], err)
 				}
@@ -117,6 +131,30 @@ token is a secret until it is used. A division that the table lacks is entered w
 	cmd.Flags().BoolVar(&replace, "replace", false, "revoke the centre's present identity")
 	cmd.Flags().DurationVar(&valid, "valid", time.Hour, "how long the token may be used")
 	return cmd
+}
+
+// showInvitedMember answers the invitation of a centre that has joined. It has no token to print.
+func showInvitedMember(ctx context.Context, a *cli.App, c *rpc.Client, code string, voteAsked, voter bool) error {
+	all, err := c.Network.Members(ctx, &nodepb.MembersRequest{Level: nodepb.ReadLevel_LINEARIZABLE})
+	if err != nil {
+		return fmt.Errorf("invite %s: %w", code, err)
+	}
+	i := slices.IndexFunc(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == code })
+	if i < 0 {
+		return fmt.Errorf("invite %s: it has just left the network, repeat the command: %w", code, term.ErrFalse)
+	}
+
+	m := memberOf(all.GetMembers()[i])
+	vote, change := "without a vote", "promote"
+	if m.Voter {
+		vote, change = "with a vote", "demote"
+	}
+	if voteAsked && m.Voter != voter {
+		return fmt.Errorf("invite %s: it is a member already, but %s: see `dengbei network %s`: %w", code, vote, change, term.ErrFalse)
+	}
+	return a.Print(map[string]any{"member": m}, func(io.Writer) {
+		a.Note("%s is a member already, %s, and needs no token; if its machine is lost, invite it with --replace", m.ServerID, vote)
+	})
 }
 
 func networkTakeCACommand(a *cli.App) *cobra.Command {

@@ -111,7 +111,8 @@ func nodeEnrolCommand(a *cli.App) *cobra.Command {
 		Short: "make this machine the node of an invited centre",
 		Long: `Use up an invitation: make keys, have them certified by the network's CA, and write credentials and members into the
 data directory. The token is what "network invite" printed. It is read from standard input, which keeps it out of the
-list of processes. A second try after a crash goes on where the first stopped; a token that was used is refused.
+list of processes. A second try after a crash goes on where the first stopped; a token that was used elsewhere is refused.
+On a node that is enrolled, the command changes nothing: it exits with 0 for the token that was used there or for none, and refuses any other.
 The voters first call this machine back at peer.advertise. If they cannot, a county works with outgoing connections
 alone, and has no vote. If the enrolment is refused for a connection, the token stays valid.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -122,14 +123,26 @@ alone, and has no vote. If the enrolment is refused for a connection, the token 
 			if err != nil {
 				return err
 			}
-			if token, err = a.Secret("enrolment token"); err != nil {
+			token, err := a.Secret("enrolment token")
+			token = strings.TrimSpace(token)
+			if _, none := errors.AsType[*term.UsageError](err); err != nil && !none {
 				return err
 			}
-			enrol := node.Enrol
-			if noCallBack {
-				enrol = node.EnrolWithoutCallBack
+
+			e, notEnrolled := node.EnrolledWith(c, token)
+			repeated := notEnrolled == nil
+			switch {
+			case repeated:
+				err = nil // `network invite` has no token for a member
+			case err != nil:
+				return err
+			case errors.Is(notEnrolled, node.ErrEnrolled):
+				err = notEnrolled
+			case noCallBack:
+				e, err = node.EnrolWithoutCallBack(cmd.Context(), c, token)
+			default:
+				e, err = node.Enrol(cmd.Context(), c, token)
 			}
-			e, err := enrol(cmd.Context(), c, strings.TrimSpace(token))
 			if err != nil {
 				return fmt.Errorf("enrol %s: %w", c.Centre, err)
 			}
@@ -143,6 +156,10 @@ alone, and has no vote. If the enrolment is refused for a connection, the token 
 				OutgoingOnly bool `json:"outgoing_only,omitempty"`
 			}{e.ServerID, e.Members, e.Unreachable != nil}
 			return a.Print(v, func(w io.Writer) {
+				if repeated {
+					fmt.Fprintf(w, "enrolled already as %s, and nothing was changed\n", v.ServerID)
+					return
+				}
 				fmt.Fprintf(w, "enrolled as %s in a network of %d members; start it with: dengbei node run --config %s\n", v.ServerID, v.Members, c.File())
 				fmt.Fprintln(w, firstSignIn)
 			})

@@ -26,10 +26,7 @@ func agreementCommand(a *cli.App) *cobra.Command {
 nobody fetches anything. Other terms are another agreement, proposed with --amends: the old one binds until both have approved that, and it
 begins. For units see "registrant agreement", for archives without a node "shipment".`,
 	}
-	cmd.AddCommand(agreementProposeCommand(a), agreementListCommand(a),
-		agreementAnswerCommand(a, "approve", "approve what the other centre has proposed", func(*registrypb.Agreement) {}),
-		agreementAnswerCommand(a, "end", "end an agreement, or decline a proposal; a copy that is held counts until others make up for it",
-			func(g *registrypb.Agreement) { g.Ended = true }))
+	cmd.AddCommand(agreementProposeCommand(a), agreementListCommand(a), agreementApproveCommand(a), agreementEndCommand(a))
 	return cmd
 }
 
@@ -72,7 +69,7 @@ approves. Said by both, it is an approval by both.`,
 			if err := g.complete(args[0]); err != nil {
 				return err
 			}
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error { return putAgreement(cmd.Context(), a, c, g.Agreement, mutual) })
+			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error { return putAgreement(cmd.Context(), a, c, g.Agreement, mutual, args[0]) })
 		},
 	})
 	g.add(cmd)
@@ -84,43 +81,22 @@ func mutualFlag(cmd *cobra.Command, mutual *bool) {
 	cmd.Flags().BoolVar(mutual, "mutual", false, "also the opposite direction, whose ID ends with -r")
 }
 
-// agreementAnswerCommand says something about an agreement that is registered.
-func agreementAnswerCommand(a *cli.App, verb, short string, change func(*registrypb.Agreement)) *cobra.Command {
-	var mutual bool
-	cmd := &cobra.Command{
-		Use:   verb + " ID",
-		Short: short,
-		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				all, err := c.Network.Agreements(cmd.Context(), &nodepb.AgreementsRequest{Level: nodepb.ReadLevel_LINEARIZABLE})
-				if err != nil {
-					return err
-				}
-				for _, g := range all.GetAgreements() {
-					if g.GetId() == args[0] {
-						change(g)
-						return putAgreement(cmd.Context(), a, c, g, mutual)
-					}
-				}
-				return fmt.Errorf("agreement %s: this centre is no party to one of that name: %w", args[0], registry.ErrNotFound)
-			})
-		},
-	}
-	a.AddTargetFlags(cmd)
-	mutualFlag(cmd, &mutual)
-	return cmd
-}
-
-func putAgreement(ctx context.Context, a *cli.App, c *rpc.Client, g *registrypb.Agreement, mutual bool) error {
+// putAgreement says something of an agreement, and prints both directions of a mutual one, first the one with the ID that was asked for.
+func putAgreement(ctx context.Context, a *cli.App, c *rpc.Client, g *registrypb.Agreement, mutual bool, id string) error {
 	reply, err := c.Network.PutAgreement(ctx, &nodepb.PutAgreementRequest{Agreement: g, Mutual: mutual})
 	if err != nil {
-		return fmt.Errorf("agreement %s: %w", g.GetId(), err)
+		return fmt.Errorf("agreement %s: %w", id, err)
 	}
-	v := agreementOf(reply.GetAgreement())
-	return a.Print(v, func(w io.Writer) {
-		fmt.Fprintf(w, "agreement %s: %s holds %s for %s: %s\n", v.ID, v.Holder, v.Class, v.Owner, v.State)
-	})
+	asked, opposite := reply.GetAgreement(), reply.GetOpposite()
+	if opposite.GetId() == id {
+		asked, opposite = opposite, asked
+	}
+
+	v := agreementOf(asked)
+	if opposite != nil {
+		v.Opposite = new(agreementOf(opposite))
+	}
+	return a.Print(v, v.text)
 }
 
 func agreementListCommand(a *cli.App) *cobra.Command {
@@ -164,6 +140,15 @@ type agreementView struct {
 	Amends  string `json:"amends,omitempty"`
 	ByMedia string `json:"by_media,omitempty"` // name of the holder
 	State   string `json:"state"`              // "in force", "ended", "not in force at this time", "waits for CODE"
+
+	Opposite *agreementView `json:"opposite,omitempty"` // of a mutual one that was just proposed, approved or ended
+}
+
+func (v agreementView) text(w io.Writer) {
+	fmt.Fprintf(w, "agreement %s: %s holds %s for %s: %s\n", v.ID, v.Holder, v.Class, v.Owner, v.State)
+	if v.Opposite != nil {
+		v.Opposite.text(w)
+	}
 }
 
 func agreementOf(g *registrypb.Agreement) agreementView {
@@ -175,6 +160,8 @@ func agreementOf(g *registrypb.Agreement) agreementView {
 	switch {
 	case g.GetEnded():
 		v.State = "ended"
+	case g.GetOwnerApprovedAtMillis() == 0 && g.GetHolderApprovedAtMillis() == 0:
+		v.State = "waits for " + g.GetOwner() + " and " + g.GetHolder()
 	case g.GetOwnerApprovedAtMillis() == 0:
 		v.State = "waits for " + g.GetOwner()
 	case g.GetHolderApprovedAtMillis() == 0:

@@ -53,7 +53,7 @@ every byte to "receive" them, and signs a receipt if nothing is missing. When th
 			if err := readMessage(args[0], &offer); err != nil {
 				return err
 			}
-			return putAgreement(ctx, a, c, &offer, false)
+			return putAgreement(ctx, a, c, &offer, false, offer.GetId())
 		}),
 		a.WithClient(cli.AsOperator, confirm, func(ctx context.Context, c *rpc.Client, args []string) error {
 			var arrival registrypb.PutArrival
