@@ -261,7 +261,7 @@ func badTokens(t *testing.T, b *badNetwork) {
 			t.Errorf("there are %d members; before there were %d", got, before)
 		}
 		// The directory that was enrolled is left as it is by a second try.
-		enrol(t, first, token).want(t, 1, "already part of a network", "use an empty data_dir, or start the node")
+		enrol(t, first, token).want(t, 0, "enrolled already")
 	})
 }
 
@@ -310,12 +310,14 @@ func badCentreCodes(t *testing.T, b *badNetwork) {
 		{"no such county", "330199", "UNKNOWN_CODE", []string{"330199", "GB/T 2260"}},
 		{"five digits", "33010", "UNKNOWN_CODE", []string{"33010", "GB/T 2260"}},
 		{"no digits", "../etc", "UNKNOWN_CODE", []string{"../etc", "GB/T 2260"}},
-		{"there already", "330282", "ACTIVE_MEMBER", []string{"330282", "has an active member", "invite with replacement"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b.dengbei(t, "network", "invite", tt.code, "--config", b.province.File).want(t, 1, append(tt.says, tt.reason)...)
 		})
 	}
+	t.Run("there already", func(t *testing.T) {
+		b.dengbei(t, "network", "invite", "330282", "--config", b.province.File).want(t, 0, "330282", "is a member already", "--replace")
+	})
 	t.Run("founding", func(t *testing.T) {
 		c := writeConfig(t, "330199", "")
 		b.dengbei(t, "network", "init", "--config", c.File, "--name", "other").want(t, 1, "330199", "GB/T 2260")

@@ -66,7 +66,7 @@ func (s *shift) jobs(t *testing.T) {
 	defer s.b.mu.Unlock()
 	for _, p := range console.Pages() {
 		verb, path, _ := strings.Cut(p.Pattern, " ")
-		if verb == "POST" && p.Form && !isImportPage(p) && strings.Count(path, "/") == 2 && !slices.Contains(s.b.asked, "POST /console"+path) && !slices.Contains(slices.Concat(countyJobs, smallJobs, pairJobs, offlineJobs, seedingJobs, recoveryJobs, trustJobs, amendmentJobs, lossJobs), path[1:]) {
+		if verb == "POST" && p.Form && !isImportPage(p) && strings.Count(path, "/") == 2 && !slices.Contains(s.b.asked, "POST /console"+path) && !slices.Contains(slices.Concat(countyJobs, smallJobs, pairJobs, offlineJobs, seedingJobs, recoveryJobs, trustJobs, amendmentJobs, lossJobs, regionJobs), path[1:]) {
 			t.Errorf("nobody has submitted %s", path)
 		}
 	}

@@ -388,7 +388,7 @@ func (s *shift) everyPage(t *testing.T) {
 	}
 	for _, p := range console.Pages() {
 		pattern := regexp.MustCompile(`\{\w+\}`).ReplaceAllString(strings.NewReplacer(" ", " /console", "{$}", "").Replace(p.Pattern), "[^/]+")
-		if strings.HasPrefix(pattern, "GET") && !slices.Contains(slices.Concat(offlineJobs, seedingJobs, recoveryJobs, trustJobs, amendmentJobs, smallJobs, pairJobs, lossJobs, []string{"people/superior"}), strings.TrimPrefix(p.Pattern, "GET /")) &&
+		if strings.HasPrefix(pattern, "GET") && !slices.Contains(slices.Concat(offlineJobs, seedingJobs, recoveryJobs, trustJobs, amendmentJobs, smallJobs, pairJobs, lossJobs, regionJobs, []string{"people/superior"}), strings.TrimPrefix(p.Pattern, "GET /")) &&
 			!isImportPage(p) && !slices.ContainsFunc(s.b.asked, regexp.MustCompile(pattern+"$").MatchString) {
 			t.Errorf("nobody has looked at %s", p.Pattern)
 		}

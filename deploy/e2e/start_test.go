@@ -146,11 +146,12 @@ func (w *walk) joinWithTwo(city *started) {
 
 // walk is the people of several centres, who take turns at one browser.
 type walk struct {
-	t        *testing.T
-	b        *browser
-	launcher *launch.Launcher
-	forms    int             // submitted so far
-	looked   map[string]bool // nil: no page is checked
+	t         *testing.T
+	b         *browser
+	launcher  *launch.Launcher
+	forms     int             // submitted so far
+	approvals int             // among them, by second officers
+	looked    map[string]bool // nil: no page is checked
 }
 
 func newWalk(t *testing.T) *walk {
@@ -452,6 +453,7 @@ func (w *walk) approve(c *started) {
 	w.t.Helper()
 	w.as(c, identity.Registrar, "reviews")
 	w.submit("[value=approve]")
+	w.approvals++
 }
 
 // invite returns an invitation. fields are selectors and values; an empty value ticks a box.
