@@ -134,6 +134,12 @@ func TestOnlyVoterIsReplacedThroughMembersThatAcceptNoConnection(t *testing.T) {
 	founder, county, neighbour := all[0], all[1], all[2]
 	founder.stop()
 
+	// Nobody can ask the neighbour, so only the new machine finds that it is not lost.
+	inPlace := newLiveCentre(t, founder.cfg.Centre)
+	inPlace.cfg.Peer = founder.cfg.Peer
+	fixture.Must(t, county.declare(founder, neighbour))
+	wantRefusal(t, "a county that was taken for lost", inPlace.recoverWith(county.recoveryCode(replacement.WayLead), shares), "loss.answers")
+
 	fixture.Must(t, county.declare(founder))
 	code, machine := county.recoveryCode(replacement.WayLead), newLiveCentre(t, founder.cfg.Centre)
 

@@ -117,7 +117,7 @@ func TestHosts(t *testing.T) {
 	w.as(first, identity.Operator, "members/connections").sees("没有应答").sees("连不上").look("connections-failed")
 
 	// A member without a vote goes on through its own connections.
-	w.reload(first, identity.Operator, "members/connections", `document.body.innerText.includes("经表决成员中转") && !document.querySelector("td.bad, td .bad")`)
+	w.reload(first, identity.Operator, "members/connections", `document.querySelector("main table")?.innerText.includes("经表决成员中转") && !document.querySelector("td.bad, td .bad")`)
 	w.b.look("connections-relayed")
 }
 

@@ -47,7 +47,7 @@ func TestCountiesAcceptNoConnection(t *testing.T) {
 
 	n.build(yueyang, pingjiang, fenghuang)
 	city, county, neighbour := n.centres[0], n.centres[1], n.centres[2]
-	n.await(county, "members/connections", `document.body.innerText.includes("经表决成员中转") && !document.querySelector("td.bad, td .bad")`)
+	n.await(county, "members/connections", `document.querySelector("main table")?.innerText.includes("经表决成员中转") && !document.querySelector("td.bad, td .bad")`)
 	n.b.look("connections-outgoing-only")
 	n.await(county, "network", `document.querySelectorAll("#members .badge.good").length == 3`)
 	n.b.look("network-outgoing-only")
@@ -61,6 +61,9 @@ func TestCountiesAcceptNoConnection(t *testing.T) {
 	n.purge(county, city, purged)
 
 	n.lose(county, loss{at: city})
+	city.kill()
+	n.await(neighbour, "members/lost", `document.body.innerText.includes("无法询问")`)
+	n.b.look("lost-outgoing-only")
 	n.lose(city, loss{at: neighbour, jumps: true})
 }
 

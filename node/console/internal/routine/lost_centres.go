@@ -65,13 +65,42 @@ func showUnapprovedLoss(r *Request) (bool, error) {
 	return true, nil
 }
 
+// behindSilentVoters returns the codes of the silent centres that accept no connection, while no voter could relay to them.
+func behindSilentVoters(r *Request, centres []*nodepb.CentreContact) (codes []string, _ error) {
+	answers := map[string]bool{r.Me.GetCode(): true}
+	for _, c := range centres {
+		answers[c.GetCode()] = c.GetAnswers()
+	}
+
+	reply, err := r.Network.Members(r.Ctx, &nodepb.MembersRequest{Level: nodepb.ReadLevel_LOCAL})
+	for _, status := range reply.GetMembers() {
+		switch m := status.GetMember(); {
+		case m.GetVoter() && answers[m.GetCode()]:
+			return nil, nil
+		case m.GetOutgoingOnly() && !answers[m.GetCode()]:
+			codes = append(codes, m.GetCode())
+		}
+	}
+	return codes, err
+}
+
 func declareLoss(r *Request, centres []*nodepb.CentreContact) error {
+	unasked, err := behindSilentVoters(r, centres)
+	if err != nil {
+		return err
+	}
+
 	s := r.table("", "loss.no_others", "column.centre", "column.state")
-	var all, silent []Choice
+	var all, silent, suspected []Choice
 	for _, c := range centres {
 		choice, state := Choice{Value: c.GetCode(), Text: r.Centre(c.GetCode())}, "loss.answers"
 		if !c.GetAnswers() {
 			silent, state = append(silent, choice), "loss.silent"
+		}
+		if slices.Contains(unasked, c.GetCode()) {
+			state = "loss.unasked"
+		} else if !c.GetAnswers() {
+			suspected = append(suspected, choice)
 		}
 		if c.GetRevoked() {
 			state = "loss.revoked"
@@ -90,8 +119,8 @@ func declareLoss(r *Request, centres []*nodepb.CentreContact) error {
 
 	// The node refuses a centre that answers, and says so: that may have changed since the page was shown.
 	proposed := ""
-	if len(silent) == 1 {
-		proposed = silent[0].Value
+	if len(suspected) == 1 {
+		proposed = suspected[0].Value
 	}
 	f := r.form()
 	req := &nodepb.DeclareLostRequest{Code: f.Select("lost_centre", proposed, required, all)}

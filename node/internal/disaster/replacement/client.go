@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/relay"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
@@ -63,7 +64,8 @@ func WithCode(ctx context.Context, cfg config.Config, code string, shares Shares
 type survivor struct {
 	client  nodepb.ReplacementClient
 	token   identity.Token
-	address string // empty if it accepts no connection, and has called this machine
+	address string         // empty if it accepts no connection, and has called this machine
+	standIn *relay.StandIn // nil while this machine is none
 }
 
 func (s survivor) describe(ctx context.Context) (*nodepb.DescribeReplacementReply, error) {
@@ -90,11 +92,10 @@ func (s survivor) replace(ctx context.Context, cfg config.Config, declared *node
 		}
 	}
 	if s.address != "" && way == WayLead { // other survivors may accept no connection
-		standIn, err := listenAsStandIn(cfg, s.token)
-		if err != nil {
+		if s.standIn, err = listenAsStandIn(cfg, s.token); err != nil {
 			return err
 		}
-		defer standIn.Close()
+		defer s.standIn.Close()
 	}
 
 	m, err := Begin(cfg)
@@ -108,6 +109,9 @@ func (s survivor) replace(ctx context.Context, cfg config.Config, declared *node
 	}
 	caDir, err := m.OpenCA(shares)
 	if err != nil {
+		return err
+	}
+	if err := s.awaitLost(ctx, m, declared.GetLost()); err != nil {
 		return err
 	}
 

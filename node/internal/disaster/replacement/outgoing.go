@@ -84,12 +84,24 @@ func replaceAsStandIn(ctx context.Context, cfg config.Config, token identity.Tok
 	}
 	defer client.Close()
 
-	s := survivor{client: client.Replacement, token: token}
+	s := survivor{client: client.Replacement, token: token, standIn: standIn}
 	declared, err := s.describe(ctx)
 	if err != nil {
 		return err
 	}
 	return s.replace(ctx, cfg, declared, shares)
+}
+
+// awaitLost gives a member that was declared lost, and that nobody could ask, time to call. The survivors then find that it answers.
+func (s survivor) awaitLost(ctx context.Context, m *Machine, lost []string) error {
+	members, err := m.State().Members()
+	if err != nil || s.standIn == nil {
+		return err
+	}
+
+	unasked := slices.DeleteFunc(outgoingOnly(members), func(id string) bool { return !slices.Contains(lost, id) })
+	s.standIn.Await(ctx, unasked...)
+	return nil
 }
 
 // MeetOutgoingOnly returns the hub of a stopped voter, once the members that accept no connection have had time to call it.

@@ -96,8 +96,19 @@ func (s *Service) registerOwn(ctx context.Context) error {
 // remind tells each member the registered address once, and the voters while there is no quorum. They may use one that was never registered,
 // or whose registration this replica has missed.
 func (s *Service) remind(ctx context.Context, address string) (err error) {
+	// A member that is off is asked more and more seldom, or everybody would dial it all the time.
+	running := time.Since(s.began)
+	isDue := running >= s.remindAfter
+	if isDue {
+		s.remindAfter = running + min(running, retestEvery)
+	}
+
 	members := slices.DeleteFunc(s.others(), func(m *registrypb.Member) bool {
-		return s.told[registry.MemberID(m)] && (!m.GetVoter() || s.c.HasQuorum())
+		told := s.told[registry.MemberID(m)]
+		if m.GetVoter() {
+			return told && s.c.HasQuorum()
+		}
+		return told || !isDue
 	})
 	for i, found := range s.announce(ctx, members, address) {
 		id := registry.MemberID(members[i])

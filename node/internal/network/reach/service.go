@@ -66,6 +66,9 @@ type Service struct {
 
 	told map[string]bool // the members that have this centre's registered address from this run; of the job alone
 
+	began       time.Time
+	remindAfter time.Duration // from then, for members without a vote; of the job alone
+
 	tested       time.Time    // when the voters last called this node back; of the job alone
 	closedRounds atomic.Int32 // see noteIncoming
 
@@ -78,7 +81,7 @@ type Service struct {
 
 // New returns the service. Nothing runs before its jobs are started.
 func New(c Config) *Service {
-	s := &Service{c: c, instance: rand.Text(), told: map[string]bool{}, duplicates: map[string]string{}}
+	s := &Service{c: c, instance: rand.Text(), began: time.Now(), told: map[string]bool{}, duplicates: map[string]string{}}
 	_, _ = s.learnedFile().Load(&s.learned) // they are tested before use, and announced again
 	s.SetPeerAddresses(c.Node.PeerAddresses)
 	return s
