@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -44,6 +46,7 @@ type peerConn struct {
 	address string
 	conn    *grpc.ClientConn
 	shown   *atomic.Pointer[tls.ConnectionState] // by the last handshake
+	usedAt  *time.Time                           // guarded by Peers.mu
 }
 
 // NewPeers returns an empty pool. resolve gives the enrolled address of an active member.
@@ -92,6 +95,7 @@ func (p *Peers) conn(serverID string, bulk bool) (*grpc.ClientConn, error) {
 	}
 	if c, ok := p.conns[key]; ok {
 		if c.address == address {
+			*c.usedAt = time.Now()
 			return c.conn, nil
 		}
 		c.conn.Close()
@@ -102,7 +106,7 @@ func (p *Peers) conn(serverID string, bulk bool) (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.conns[key] = peerConn{address, conn, shown}
+	p.conns[key] = peerConn{address, conn, shown, new(time.Now())}
 	return conn, nil
 }
 
@@ -118,7 +122,7 @@ func (p *Peers) dial(address string, key peerKey, shown func(*tls.ConnectionStat
 	}
 	opts := []grpc.DialOption{
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return p.open(ctx, key.serverID, key.bulk) }),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return p.connect(ctx, key) }),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes), grpc.MaxCallSendMsgSize(MaxMessageBytes)),
 		grpc.WithUnaryInterceptor(unaryErrors),
 		grpc.WithStreamInterceptor(streamErrors),
@@ -139,6 +143,25 @@ func (p *Peers) dial(address string, key peerKey, shown func(*tls.ConnectionStat
 		return nil, fmt.Errorf("reach centre %s at %s: %w", key.serverID, address, err)
 	}
 	return conn, nil
+}
+
+// connect gives up a connection that is refused and not asked for. gRPC would dial it again every two seconds, and so every member would
+// dial every one that is off. One that times out stays, so that calls fail at once.
+func (p *Peers) connect(ctx context.Context, key peerKey) (net.Conn, error) {
+	const unusedAfter = 5 * time.Second
+
+	conn, err := p.open(ctx, key.serverID, key.bulk)
+	if !errors.Is(err, syscall.ECONNREFUSED) {
+		return conn, err
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c, ok := p.conns[key]; ok && time.Since(*c.usedAt) > unusedAfter {
+		delete(p.conns, key)
+		go c.conn.Close() // not from within its own attempt
+	}
+	return nil, err
 }
 
 // Peering returns the client of another node's Peering service.

@@ -121,6 +121,7 @@ func (s *Service) callOnReturn(id string, conn *grpc.ClientConn) {
 			conn.WaitForStateChange(s.running, connectivity.Ready)
 		}
 
+		_, _ = s.c.Peers.Conn(id) // a connection that nobody asks for is given up
 		attempt, cancel := context.WithTimeout(s.running, redialEvery)
 		if away = !reconnect(attempt, conn); !away {
 			s.askOnce(id)
