@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/internal/host/oversight"

@@ -162,7 +162,7 @@ func (s Server) CallBack(ctx context.Context, req *nodepb.CallBackRequest) (*nod
 	return reply, nil
 }
 
-// mayRelayFor reports whether the registry would take the centre of an invitation if it accepts no connection.
+// mayRelayFor reports whether the centre of an invitation may join although it accepts no connection.
 func (s *Service) mayRelayFor(tokenSHA256 []byte) bool {
 	state := s.c.Ledger.State()
 	invitation, err := state.Invitation(tokenSHA256)
@@ -175,10 +175,7 @@ func (s *Service) mayRelayFor(tokenSHA256 []byte) bool {
 	code := invitation.GetInvite().GetCode()
 	isNew := !slices.ContainsFunc(members, func(m *registrypb.Member) bool { return m.GetCode() == code })
 	isNewCounty := isNew && !strings.HasSuffix(code, "00")
-	if invitation.GetInvite().GetVoter() && !isNewCounty {
-		return false
-	}
-	return state.AdmitLevel(command(&registrypb.ChangeAddress{OutgoingOnly: true})) == nil
+	return !invitation.GetInvite().GetVoter() || isNewCounty
 }
 
 // testableVoters returns the other voters that answer with a credential of the present CA. A token names only that CA, so the invited centre
