@@ -117,6 +117,8 @@ func (c *usedCentre) specialRequests(method string) (all []proto.Message) {
 		all = append(all, c.offlineSet())
 	case "Registrants/Reports":
 		all = append(all, &nodepb.ReportsRequest{Year: 2025})
+	case "Regions/Preview":
+		all = append(all, &nodepb.PreviewRegionRequest{List: "330102"})
 	case "Divisions/Preview":
 		all = append(all, &nodepb.PreviewDivisionsRequest{Rows: []*registrypb.Division{{Code: "330102", Name: "新城区"}}})
 	}
