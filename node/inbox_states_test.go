@@ -446,7 +446,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 		},
 
 		// These take another node, a device, or days. The tests of their services show that they make such reminders.
-		"term delivery own_delivery quota former_copy deletion keys chain time-stamp division closure stand-in appointment": func(t *testing.T, o *office) {
+		"term delivery own_delivery quota former_copy deletion keys chain time-stamp division region closure stand-in appointment": func(t *testing.T, o *office) {
 			for _, tt := range []struct {
 				item         *nodepb.DueItem
 				kind, people string
@@ -461,6 +461,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 				{&nodepb.DueItem{Kind: "chain"}, "chain", "operator"},
 				{&nodepb.DueItem{Kind: "time-stamp"}, "time-stamp", "operator"},
 				{&nodepb.DueItem{Kind: "division", Subject: "330200"}, "division", "operator"},
+				{&nodepb.DueItem{Kind: "region", Target: "330200"}, "region", "operator"},
 				{&nodepb.DueItem{Kind: "closure", Subject: "330200"}, "closure", "operator"},
 				{&nodepb.DueItem{Kind: "stand-in"}, "stand-in", staff + " operator security auditor supervisor"},
 				{&nodepb.DueItem{Kind: "appointment"}, "appointment", "operator security"},

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 func (c *liveCentre) regions() region.Server {
@@ -73,6 +75,7 @@ func TestACityDescribesItsRegion(t *testing.T) {
 	for list, want := range map[string]string{
 		"330102": "does not lie below", "330302 龙湾区": "is that of 鹿城区", "鹿城区\n330302": "line 2", "鹿城区: 330303": "neither a member",
 		"鹿城区: 鹿城区": "twice", "330399": "write its name", "33 某区": "write its name", "上城区": "give its code",
+		"330318 瑞安市": "has the code 330381",
 	} {
 		_, err := city.regions().Preview(city.as("operator"), &nodepb.PreviewRegionRequest{List: list})
 		if !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), want) {
@@ -144,6 +147,31 @@ func TestACityDescribesItsRegion(t *testing.T) {
 		"330302 member[remote] 330300 in_force[] 330371 waits[330371]; 330371 invited[remote] 330000 waits[330371] 330300 waits[330371]; ")
 	if again.GetChanges() {
 		t.Errorf("the same list would register %v", again.GetPlan())
+	}
+
+	// A corrected list replaces a plan that waits, although it needs nothing itself.
+	mistaken, wrong := city.describe(&nodepb.PreviewRegionRequest{List: list.GetList() + "\n330324"})
+	if len(mistaken) != 1 || !city.preview(list).GetChanges() {
+		t.Fatal("the corrected list would leave the wrong plan waiting")
+	}
+	_, corrected := city.describe(list)
+	if _, err := province.regions().Approve(province.as("operator"), approval(wrong)); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("approval of the wrong plan: %v; want ErrState", err)
+	}
+
+	// An agreement that has ended, and a proposal outside the plan, meet no class.
+	county.withLeader(func() error {
+		ended := &registrypb.Agreement{Id: "330302-330300-1", Owner: "330302", Holder: "330300", Class: "standard", Ended: true}
+		_, err := cluster.NetworkServer{Service: county.node().services.Cluster}.PutAgreement(county.as("operator"), &nodepb.PutAgreementRequest{Agreement: ended})
+		return err
+	})
+	only := city.preview(&nodepb.PreviewRegionRequest{List: "330302: 330300"}).GetRows()
+	shown, err := city.regions().List(city.as("operator"), &nodepb.ListRegionsRequest{})
+	fixture.Must(t, err)
+	for when, row := range map[string]*nodepb.RegionRow{"beside a proposal": only[0], "after its end": shown.GetRegions()[0].GetRows()[0]} {
+		if !slices.Contains(row.GetLacks(), "copies") || shown.GetRegions()[0].GetId() != corrected.GetId() {
+			t.Errorf("%s: %v; want too few copies", when, row)
+		}
 	}
 
 	// Only the invitation that has expired is made again. The centre with the CA needs nobody's approval for that.

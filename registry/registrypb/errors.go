@@ -12,7 +12,7 @@ var (
 	ErrMalformed             = errors.New("malformed command")
 	ErrNotFounded            = errors.New("no network founded yet: found it or join one first")
 	ErrFounded               = errors.New("a network is already founded in this log")
-	ErrInvitation            = errors.New("no invitation for this token, centre and role: ask for a new one")
+	ErrInvitation            = errors.New("no invitation for this token, centre and role: ask for a new one, unless it is from a region's plan that waits for approval")
 	ErrInvitationUsed        = errors.New("invitation already given out or used: ask for a new one")
 	ErrInvitationExpired     = errors.New("invitation expired: ask for a new one")
 	ErrActiveMember          = errors.New("centre has an active member: invite with replacement, or revoke it first")

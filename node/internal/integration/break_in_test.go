@@ -268,14 +268,15 @@ func TestNoKindOfDecisionIsForgottenAfterABreakIn(t *testing.T) {
 			put_doubt put_item_roots put_profile`,
 		"ends with the revoked server, or its recovery replaces it": `put_escrow rotate_keys retire_keys note_keys put_sm2_key put_authority_chain
 			rotate_credential change_address put_declaration report_level drain_member confirm_decisions`,
-		"the page names it as not listed":                  `put_registrant put_agreement prepare_protection decide_protection name_fonds put_verification`,
+		"the page names it as not listed":                  `put_registrant put_agreement put_region prepare_protection decide_protection name_fonds put_verification`,
 		"has no effect until officers take a further step": `request_use put_appraisal prepare_removal`,
 		"only keeps content out, or belongs to a block":    `exclude_items keep_work finish_work`,
 		"completes the registration of an amendment":       `link_items`,
 		"records what has happened, and decides nothing": `put_import_report put_receipt publish_checkpoint sign_statement put_passes put_timestamp note_silence report_copy
 			put_drill put_plan put_logbook_head refund_restore put_restore put_arrival put_step confirm_purge put_remains_search confirm_log_key`,
 		"needs the CA or another centre, and shows among the members": `found_network invite_member enrol_member move_ca change_vote remove_member
-			reseal_record rotate_log_key recover_network put_guard_step rotate_ca rotate_gossip_key change_divisions consent_divisions close_centre`,
+			reseal_record rotate_log_key recover_network put_guard_step rotate_ca rotate_gossip_key change_divisions consent_divisions close_centre
+			decide_region`,
 	}
 	known := strings.Fields(strings.Join(slices.Collect(maps.Values(commands)), " "))
 	kinds := (&registrypb.Command{}).ProtoReflect().Descriptor().Oneofs().ByName("kind").Fields()

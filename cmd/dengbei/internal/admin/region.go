@@ -14,6 +14,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/text/typed"
 )
 
 func regionCommand(a *cli.App) *cobra.Command {
@@ -144,10 +145,11 @@ func readRegionList(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read list: %w", err)
 	}
-	if strings.ToValidUTF8(string(list), "") != string(list) {
-		return "", term.Usagef("%s is no list in UTF-8: save it in that encoding", path)
+	text, ok := typed.Decode(list)
+	if !ok {
+		return "", term.Usagef("%s is no text in UTF-8, UTF-16 or GBK: save it as plain text", path)
 	}
-	return string(list), nil
+	return string(text), nil
 }
 
 func describeRegion(ctx context.Context, a *cli.App, c *rpc.Client, req *nodepb.PreviewRegionRequest, dryRun bool) error {

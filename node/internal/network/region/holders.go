@@ -149,15 +149,20 @@ func (x *proposer) rank(owner, holder string) int {
 	return 3
 }
 
-// lacks returns what a centre's holders would leave of its class, with those that it has outside the plan.
-func (x *proposer) lacks(c *registrypb.RegionCentre) (all []string) {
-	holders := slices.Clone(c.GetHolders())
-	if x.isMember(c.GetCode()) {
-		holders = append(holders, x.holders(c.GetCode(), x.plan.GetClass())...)
+// lacks returns what a centre's holders would leave of its class. A holder of an approved plan counts until its agreement is ended or
+// declined, and one outside the plan only if that is in force.
+func (x *proposer) lacks(c *registrypb.RegionCentre, isApproved bool) (all []string) {
+	var holders []string
+	for _, holder := range x.possibleHolders(x.plan) {
+		a, isNamed := x.agreement(c.GetCode(), holder, x.plan.GetClass()), slices.Contains(c.GetHolders(), holder)
+		isPlanned := isNamed && (a != nil || !isApproved)
+		isAgreed := a != nil && registry.Approved(a)
+		if isPlanned || isAgreed {
+			holders = append(holders, holder)
+		}
 	}
-	slices.Sort(holders)
 
-	for _, short := range placement.Make(x.situation(c.GetCode(), slices.Compact(holders))).Shortfalls {
+	for _, short := range placement.Make(x.situation(c.GetCode(), holders)).Shortfalls {
 		all = append(all, string(short.Lack))
 	}
 	return all

@@ -1,6 +1,7 @@
 package region
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,9 @@ import (
 
 // maxListBytes leaves each centre of the largest plan a line of 500 bytes.
 const maxListBytes = 64 << 10
+
+// codeAndName finds the two without a blank between them, as Chinese is written.
+var codeAndName = regexp.MustCompile(`([0-9０-９]{6})(\p{Han})`)
 
 // line is what a list says of one centre.
 type line struct {
@@ -34,15 +38,13 @@ func parseList(list string) (lines []line, _ error) {
 		return nil, tooLong
 	}
 
-	number := 0
-	for text := range strings.Lines(strings.TrimPrefix(list, "\ufeff")) {
-		number++
+	for i, text := range typed.Lines(strings.TrimPrefix(list, "\ufeff")) {
 		text, _, _ = strings.Cut(text, "#")
 		if len(words(text)) == 0 {
 			continue
 		}
 
-		l, err := parseLine(number, text)
+		l, err := parseLine(i+1, text)
 		if err != nil {
 			return nil, err
 		}
@@ -59,6 +61,7 @@ func parseList(list string) (lines []line, _ error) {
 
 func parseLine(number int, text string) (line, error) {
 	before, after, _ := strings.Cut(strings.ReplaceAll(text, "：", ":"), ":")
+	before = codeAndName.ReplaceAllString(before, "$1 $2")
 	l, centre := line{number: number, holders: words(after)}, words(before)
 
 	if len(centre) > 0 && isNumber(centre[0]) {
@@ -75,7 +78,7 @@ func parseLine(number int, text string) (line, error) {
 
 // words divides a text at blanks and commas, and undoes what an input method has made of its digits.
 func words(text string) []string {
-	all := strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(",，、;；", c) })
+	all := strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(`,，、;；"`, c) })
 	for i, word := range all {
 		if digits := typed.Compact(word); isNumber(digits) {
 			all[i] = digits

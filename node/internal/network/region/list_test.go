@@ -16,6 +16,11 @@ func TestParseList(t *testing.T) {
 		t.Errorf("parseList = %s, %v; want %s", got, err, want)
 	}
 
+	lines, err = parseList("330302鹿城区\r\"330303\",\"龙湾区\"")
+	if got, want := fmt.Sprint(lines), "[{1 330302 鹿城区 []} {2 330303 龙湾区 []}]"; got != want || err != nil {
+		t.Errorf("parseList = %s, %v; want %s", got, err, want)
+	}
+
 	for list, want := range map[string]string{
 		" \n# nothing\n":           "names no centre",
 		"330302\n330303 330304":    "line 2",

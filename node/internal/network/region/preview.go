@@ -46,7 +46,7 @@ func (s Server) Preview(ctx context.Context, req *nodepb.PreviewRegionRequest) (
 		return nil, err
 	}
 
-	reply := &nodepb.PreviewRegionReply{Plan: p, Rows: f.rows(p)}
+	reply := &nodepb.PreviewRegionReply{Plan: p, Rows: f.rows(p, false)}
 	if len(registry.Invitees(p)) > 0 && f.ca.GetCode() != s.c.Centre {
 		reply.WaitsFor = f.ca.GetCode()
 	}
@@ -56,7 +56,10 @@ func (s Server) Preview(ctx context.Context, req *nodepb.PreviewRegionRequest) (
 		return nil, err
 	}
 	isAsked := reply.GetWaitsFor() != "" && !req.GetAgain() && last != nil && f.stateOf(last) == waits && proto.Equal(last.GetPlan(), p)
-	reply.Changes = !isAsked && f.wouldChange(p, s.c.Centre)
+
+	// Another plan that waits could still be approved, and one with other centres would hide how far these have got.
+	replaces := last != nil && (f.stateOf(last) == waits || !slices.Equal(codesOf(last.GetPlan()), codesOf(p)))
+	reply.Changes = !isAsked && (replaces || f.wouldChange(p, s.c.Centre))
 	return reply, nil
 }
 
@@ -95,6 +98,14 @@ func (s *Service) planOf(f *facts, lines []line, req *nodepb.PreviewRegionReques
 	return p, nil
 }
 
+func codesOf(p *registrypb.RegionPlan) (codes []string) {
+	for _, c := range p.GetCentres() {
+		codes = append(codes, c.GetCode())
+	}
+	slices.Sort(codes)
+	return codes
+}
+
 func isListed(p *registrypb.RegionPlan, code string) bool {
 	return slices.ContainsFunc(p.GetCentres(), func(c *registrypb.RegionCentre) bool { return c.GetCode() == code })
 }
@@ -104,14 +115,15 @@ func (s *Service) centreOf(f *facts, l line) (*registrypb.RegionCentre, error) {
 	isBelow := func(code string) bool { return code == s.c.Centre || f.country.Supervises(s.c.Centre, code) }
 	hasCA := f.ca.GetCode() == s.c.Centre
 
+	var named []string
+	for _, d := range f.country.All() {
+		if d.InUse() && d.Name == l.name && isBelow(d.Code) {
+			named = append(named, d.Code)
+		}
+	}
+
 	c := &registrypb.RegionCentre{Code: l.code}
 	if l.code == "" {
-		var named []string
-		for _, d := range f.country.All() {
-			if d.InUse() && d.Name == l.name && isBelow(d.Code) {
-				named = append(named, d.Code)
-			}
-		}
 		if len(named) != 1 {
 			return nil, l.refuse(message.New("region.needs_code", "value", shown(l.name)))
 		}
@@ -121,6 +133,8 @@ func (s *Service) centreOf(f *facts, l line) (*registrypb.RegionCentre, error) {
 	switch d, unlisted := f.country.Of(c.GetCode()); {
 	case unlisted != nil && (l.name == "" || len(l.code) != len(s.c.Centre)):
 		return nil, l.refuse(message.New("region.needs_name", "value", shown(l.code)))
+	case unlisted != nil && len(named) > 0 && (named[0][:4] == l.code[:4] || f.country.Name(l.code[:4]+"00") == ""): // other cities may share a name
+		return nil, l.refuse(message.New("region.other_code", "known", l.name, "code", named[0], "value", shown(l.code)))
 	case unlisted != nil: // such as a development zone
 		c.Name, c.Parent = l.name, s.c.Centre
 		if city := l.code[:4] + "00"; f.country.Name(city) != "" && (hasCA || isBelow(city)) {

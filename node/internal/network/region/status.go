@@ -79,7 +79,7 @@ func (s *Service) statusOf(superior string) (*nodepb.RegionStatus, error) {
 func (f *facts) status(r *registrypb.Region) *nodepb.RegionStatus {
 	v := &nodepb.RegionStatus{
 		Superior: r.GetSuperior(), Id: r.GetId(), Plan: r.GetPlan(), State: f.stateOf(r), DescribedAtMillis: r.GetDescribedAtMillis(),
-		Rows: f.rows(r.GetPlan()),
+		Rows: f.rows(r.GetPlan(), f.stateOf(r) == approved),
 	}
 	if v.GetState() == waits {
 		v.WaitsFor = f.ca.GetCode()
@@ -87,12 +87,12 @@ func (f *facts) status(r *registrypb.Region) *nodepb.RegionStatus {
 	return v
 }
 
-// rows says how far each centre of a plan has got.
-func (f *facts) rows(p *registrypb.RegionPlan) (rows []*nodepb.RegionRow) {
+// rows says how far each centre of a plan has got. Its agreements are registered once it is approved.
+func (f *facts) rows(p *registrypb.RegionPlan, isApproved bool) (rows []*nodepb.RegionRow) {
 	x := f.proposer(p)
 	for _, c := range p.GetCentres() {
 		code := c.GetCode()
-		row := &nodepb.RegionRow{Code: code, Name: f.name(p, code), State: "uninvited", Lacks: x.lacks(c)}
+		row := &nodepb.RegionRow{Code: code, Name: f.name(p, code), State: "uninvited", Lacks: x.lacks(c, isApproved)}
 		switch {
 		case f.isMember(code):
 			row.State = "member"
