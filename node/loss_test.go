@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/loss"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -165,6 +166,12 @@ func TestLostRecordSaysSoUntilItIsStoredAgain(t *testing.T) {
 	shown, err := w.RecordsServer().Show(registrar, &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
 	if err != nil || !shown.GetLost() || len(shown.GetCopies()) > 0 {
 		t.Errorf("its page has %v, %v; want it lost, without copies", shown, err)
+	}
+	repository, errRepository := w.ledger.State().Repository(rec.GetRepository())
+	facts, err := assignment.Read(&w.ledger.State().Reader)
+	fixture.Must(t, errors.Join(errRepository, err))
+	if above, err := w.services.Offsite.Confirmed(facts, repository); err != nil || above.Copies > 0 || !above.BelowClass {
+		t.Errorf("a superior counts %+v, %v; want no whole copy", above, err)
 	}
 	answer, err := verification.VerificationsServer{Service: w.services.Verifications}.Ask(registrar,
 		&nodepb.AskRequest{Question: &nodepb.Question{Number: rec.GetNumber(), Purpose: "查验"}})

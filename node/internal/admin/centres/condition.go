@@ -101,8 +101,11 @@ func wouldLoseRecords(answer *nodepb.AlarmCount) bool {
 		return true
 	}
 
-	uncopied := slices.ContainsFunc(r.GetProblems(), func(n *nodepb.RecoveryNote) bool { return codeOf(n) == "recoverable.uncopied" })
-	return uncopied && slices.Contains(answer.GetKinds(), string(alarm.Lag))
+	says := func(code string) bool {
+		return slices.ContainsFunc(r.GetProblems(), func(n *nodepb.RecoveryNote) bool { return codeOf(n) == code })
+	}
+	copiesAreLate := says("recoverable.uncopied") && slices.Contains(answer.GetKinds(), string(alarm.Lag))
+	return copiesAreLate || says("recoverable.lost_records")
 }
 
 // isReady passes over submissions that wait for an officer, which a centre at work has on most days.

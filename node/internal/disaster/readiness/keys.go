@@ -26,12 +26,19 @@ func (a *assessment) checkKeys() error {
 		a.problem(blocked, onEscrow, message.New("recoverable.bundle_only_here"))
 	}
 
+	recovering, err := a.Repositories.Recovering()
+	if err != nil {
+		return err
+	}
+
 	split := a.shares.GetCentre()
 	switch {
 	case split == nil:
 		a.problem(blocked, onEscrow, message.New("recoverable.never_split"))
 	case len(exposed) > 0 && a.Recovery.HasFileFaults(): // a damaged key looks like a new one
 		a.problem(blocked, noTopic, message.New("recoverable.key_file"))
+	case len(exposed) > 0 && recovering: // a split is refused until then, and the old shares are needed
+		a.problem(blocked, noTopic, message.New("recoverable.not_recovered"))
 	case len(exposed) > 0:
 		a.problem(blocked, onEscrow, message.New("recoverable.new_keys"))
 	default:

@@ -31,6 +31,10 @@ func (s *Service) Confirmed(facts *assignment.Facts, r *registrypb.Repository) (
 	}
 
 	c := Confirmed{Wanted: max(facts.Class(r).GetCopies(), 1)}
+	if lost, err := s.hasLostRecords(r.GetOwner(), r.GetId()); err != nil || lost { // then no copy is whole, whatever its receipt says
+		c.BelowClass = true
+		return c, err
+	}
 	for _, x := range standings {
 		if x.Has(needed) {
 			c.Copies++

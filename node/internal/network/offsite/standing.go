@@ -69,14 +69,19 @@ func (s *Service) ownFault(repository string) (string, error) {
 	}
 
 	// The registration of a loss ends the known damage, and brings no file back.
-	lost, err := s.ledger.State().LostRecords(s.cfg.Centre)
-	isMissed := func(rec *registrypb.Record) bool {
-		return rec.GetRepository() == repository && rec.GetGivenUpAtMillis() == 0
-	}
-	if err != nil || slices.ContainsFunc(lost, isMissed) {
+	if lost, err := s.hasLostRecords(s.cfg.Centre, repository); err != nil || lost {
 		return "damaged", err
 	}
 	return "", nil
+}
+
+// hasLostRecords reports whether a repository has any that its owner has not given up.
+func (s *Service) hasLostRecords(owner, repository string) (bool, error) {
+	lost, err := s.ledger.State().LostRecords(owner)
+	isMissed := func(rec *registrypb.Record) bool {
+		return rec.GetRepository() == repository && rec.GetGivenUpAtMillis() == 0
+	}
+	return slices.ContainsFunc(lost, isMissed), err
 }
 
 func (s *Service) heardSince() int64 {
