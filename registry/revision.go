@@ -24,6 +24,9 @@ const PurgesRevision = "/purges"
 // DisposalsRevision is [PurgesRevision] for [Reader.Disposals].
 const DisposalsRevision = "/disposals"
 
+// PlacementRevision is [PurgesRevision] for the members, their declarations and silences, the agreements and the protection classes.
+const PlacementRevision = "/placement"
+
 // revise counts the writes of a batch that has been committed.
 func (r *revisions) revise(writes []keyValue) {
 	for _, w := range writes {
@@ -32,6 +35,8 @@ func (r *revisions) revise(writes []keyValue) {
 			r.of([]byte(PurgesRevision)).Add(1)
 		case keyDisposal:
 			r.of([]byte(DisposalsRevision)).Add(1)
+		case keyMember, keyDeclaration, keySilence, keyAgreement, keyProtection:
+			r.of([]byte(PlacementRevision)).Add(1)
 		case keyRepository:
 			r.of(nil).Add(1)
 		case keyHead, keyReceipt, keyDoubt, keyCopyReport, keyRelease, keyDeletion, keyLostFile:

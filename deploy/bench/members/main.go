@@ -51,10 +51,10 @@ func main() {
 	flag.IntVar(&f.members, "members", 0, "how many `members`; by default 100, with --quick 8")
 	flag.IntVar(&f.voters, "voters", 5, "how many of them vote")
 	flag.IntVar(&f.kills, "kills", 3, "how often the leader is killed")
-	flag.IntVar(&f.seconds, "seconds", 0, "how many `seconds` the idle leader is watched; by default 20, with --quick 3")
+	flag.IntVar(&f.seconds, "seconds", 0, "how many `seconds` the idle leader is watched; by default 120, with --quick 3")
 	flag.IntVar(&f.mbit, "mbit", 0, "`rate` of the leader's line in Mbit/s; 0: all are on loopback")
 	flag.IntVar(&f.off, "off", 0, "how many members without a vote are switched off")
-	flag.IntVar(&f.batches, "batches", 0, "how many batches of 64 submissions are registered; by default 20, with --quick 2")
+	flag.IntVar(&f.batches, "batches", 0, "how many batches of 64 submissions are registered; by default 160, with --quick 2")
 	flag.IntVar(&f.records, "records", 1, "records in a submission")
 	flag.DurationVar(&f.every, "every", 3*time.Second, "`time` from one batch to the next; 0: no pause")
 	flag.DurationVar(&f.settle, "settle", 0, "`time` for the nodes' first jobs, which are no idle work; by default 150s, with --quick 1s")
@@ -65,8 +65,8 @@ func main() {
 
 func run(ctx context.Context, f *flags, dir string) (err error) {
 	startup.Default(&f.members, f.Quick, 100, 8)
-	startup.Default(&f.seconds, f.Quick, 20, 3)
-	startup.Default(&f.batches, f.Quick, 20, 2)
+	startup.Default(&f.seconds, f.Quick, 120, 3)
+	startup.Default(&f.batches, f.Quick, 160, 2)
 	startup.Default(&f.settle, f.Quick, 150*time.Second, time.Second)
 	if f.off < 0 || f.off >= f.members-f.voters || f.batches < 1 {
 		return fmt.Errorf("%d members off and %d batches: want a member without a vote that runs, and a batch", f.off, f.batches)

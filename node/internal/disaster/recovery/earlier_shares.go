@@ -172,13 +172,32 @@ const askAgainAfter = 5 * time.Second
 
 // BundleCopiesJob asks the other members for their positions after a split, until one has applied it.
 func (s *Service) BundleCopiesJob(ask func(ctx context.Context, ids []string) map[string]cluster.Position) job.Job {
+	type bundleFacts struct {
+		state           *registry.State
+		roster, changes uint64
+		number          uint64
+	}
+	var settled bundleFacts // under which nothing was awaited
+
 	var awaited newBundles
 	var index uint64 // fixed when they are first seen, or a member on a slow link would never reach it
 
 	run := func(ctx context.Context) (time.Duration, error) {
-		waiting, err := s.unreplicated()
-		if err != nil || waiting == (newBundles{}) {
+		// Most commits concern neither a member nor this centre's bundles.
+		state := s.ledger.State()
+		own, err := s.newestEscrow(false, "")
+		now := bundleFacts{state, state.Roster(), s.bundleChanges.Load(), own.GetNumber()}
+		if isSettled := now == settled && !s.cluster.HoldsCA(); err != nil || isSettled {
 			return 0, err
+		}
+
+		waiting, err := s.unreplicated()
+		if err != nil {
+			return 0, err
+		}
+		if waiting == (newBundles{}) {
+			settled = now
+			return 0, nil
 		}
 		if waiting != awaited {
 			// A bundle can be read a moment before the applied index covers it.

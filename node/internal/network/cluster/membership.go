@@ -227,18 +227,27 @@ func (m *Membership) newestSerial() (uint64, error) {
 // revocationsJob closes the connections of members as they are revoked or demoted, and forgets them as callees.
 func (s *Service) revocationsJob() job.Job {
 	var last string
+	var lastRoster *roster
+	var lastServers []consensus.Server
 	run := func(context.Context) error {
+		now := s.members.currentRoster()
+		servers, _ := s.raft.Servers() // a stopped Raft counts no vote
+		if now == lastRoster && slices.Equal(servers, lastServers) {
+			return nil
+		}
+
 		all, err := s.ledger.State().AllMembers()
 		if err != nil {
 			return err
 		}
+		lastRoster, lastServers = now, servers
 		revoked, demoted, key := map[string]bool{}, map[string]bool{}, ""
 		for _, m := range all {
 			id := registry.MemberID(m)
 			if !registry.Active(m) {
 				revoked[id] = true
 				key += id + " "
-			} else if !m.GetVoter() && !s.members.counts(id) {
+			} else if !m.GetVoter() && !slices.Contains(servers, consensus.Server{ID: id, Voter: true}) {
 				demoted[id] = true
 				key += id + "- "
 			}

@@ -15,25 +15,39 @@ import (
 // Cache keeps the plans of repositories for as long as nothing that they rest on has changed. A backup then costs the plan of its own
 // repository only. The zero Cache is ready; it is safe for concurrent use.
 type Cache struct {
-	mu   sync.Mutex // guards last
-	last *Facts
+	mu       sync.Mutex // guards the rest
+	last     *Facts
+	revision uint64 // at which last was read
 }
 
 // Read is [Read] with facts whose [Facts.At] and [Facts.Left] use the cache.
 func (c *Cache) Read(state *registry.State) (*Facts, error) {
-	f, err := Read(&state.Reader)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	revision := state.Revision(registry.PlacementRevision)
+	f, err := c.current(state, revision)
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.last != nil && c.last.memo.state == state && c.last.same(f) {
 		f.memo = c.last.memo
 	} else {
 		f.memo = &memo{state: state}
 	}
-	c.last = f
+	c.last, c.revision = f, revision
 	return f, nil
+}
+
+// current decodes the members and their agreements only if one has changed: every member reads the facts after every commit.
+func (c *Cache) current(state *registry.State, revision uint64) (*Facts, error) {
+	if c.last == nil || c.last.memo.state != state || c.revision != revision {
+		return Read(&state.Reader)
+	}
+
+	f := *c.last
+	f.now, f.divisions = state.NowMillis(), state.Divisions()
+	return &f, nil
 }
 
 // same reports whether f and g give the same plan for any repository.
