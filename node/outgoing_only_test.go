@@ -92,6 +92,22 @@ func TestMembersThatAcceptNoConnection(t *testing.T) {
 	awaitWhole(t, all...)
 	twin.start()
 	twin.wantStopped("server.duplicate")
+	settle(t, all...)
+
+	// Nor does it take the tunnel while the county is off. Each dial waits longer than the copy would need.
+	county.stop()
+	await(t, "a county without a tunnel", func() bool {
+		conn, err := founder.node().peers.Open(t.Context(), county.node().serverID)
+		if err == nil {
+			conn.Close()
+		}
+		return err != nil
+	})
+	if founder.reaches(county) {
+		t.Error("the copy answers in the county's place")
+	}
+	county.start()
+	awaitWhole(t, all...)
 	twin.stop()
 	wantWorking(t, all...)
 

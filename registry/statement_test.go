@@ -34,6 +34,8 @@ func TestEnrolmentStatementHoldsWhatAMemberSays(t *testing.T) {
 				m.Set(f, protoreflect.ValueOfString(m.Get(f).String()+"x"))
 			case protoreflect.BytesKind:
 				m.Set(f, protoreflect.ValueOfBytes([]byte("x")))
+			case protoreflect.BoolKind:
+				m.Set(f, protoreflect.ValueOfBool(true))
 			case protoreflect.Sint32Kind:
 				m.Set(f, protoreflect.ValueOfInt32(7))
 			case protoreflect.Uint32Kind:

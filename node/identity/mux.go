@@ -394,7 +394,7 @@ func (m *Mux) handshake(raw *Seat, membersOnly bool) error {
 		}
 	}
 	if err == nil && l == nil {
-		err = fmt.Errorf("%w: nobody serves %q", ErrNotAllowed, c.proto)
+		err = fmt.Errorf("nobody serves %q: %w", c.proto, net.ErrClosed) // as while the node stops, which says nothing about the caller
 	}
 	if err == nil {
 		err = l.deliver(c)

@@ -543,7 +543,7 @@ func (s *Services) ReachConfig(p *Parts) reach.Config {
 	return reach.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Credential: p.Cred, Trust: p.Trust, Members: p.Members,
 		Peers: p.Peers, Gossip: p.Gossip, Raft: c.Raft, Ledger: c.Ledger, HasQuorum: s.Cluster.HasQuorum, Audit: p.Oversight.Note,
-		Dialer: p.Dialer, Tunnels: p.Tunnels,
+		Dialer: p.Dialer, Tunnels: p.Tunnels, IsSuperseded: func() bool { return s.Witnessing.IsSuperseded() },
 		IsRecoveryCode: s.Declared.IsRecoveryCode, InvitationEnded: s.Cluster.InvitationEnded, MayAnnounce: p.MayAnnounce,
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // best returns the survivor that ranks highest, and this centre among equals. All of them must answer.
@@ -25,6 +26,9 @@ func (s *Service) best(ctx context.Context, lost []string, above func(a, b *node
 
 	at, best := s.awaitPositions(ctx, ids), s.c.ServerID
 	for _, id := range ids {
+		if m, _ := s.c.Ledger.State().MemberByServerID(id); m.GetOutgoingOnly() && !answered(at[id].Err) { // it was just listed
+			return "", message.New("loss.no_tunnel", "centre", codeOf(id)).Wrap(rpc.ErrState)
+		}
 		if at[id].Err != nil {
 			return "", fromSurvivor(id, at[id].Err)
 		}

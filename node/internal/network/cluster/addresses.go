@@ -9,7 +9,6 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/network/gossip"
-	"dengbei/node/internal/network/relay"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -105,10 +104,6 @@ func (s *Service) MembersAsDialled() (all []*registrypb.Member, _ error) {
 
 // invitingAddresses returns where an invited centre finds this node: now, and after the restart that a changed address waits for.
 func (s *Service) invitingAddresses() []string {
-	if own, _ := s.members.Member(s.serverID); own.GetOutgoingOnly() { // only a recovery code leads to such a centre
-		return []string{relay.AddressOf(s.serverID)}
-	}
-
 	all := []string{s.cfg.Peer.Advertise}
 	if next, err := config.Load(s.cfg.File()); err == nil && config.ValidAddress(next.Peer.Advertise) {
 		all = append(all, next.Peer.Advertise)

@@ -13,6 +13,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/network/relay"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
@@ -186,7 +187,11 @@ func (s NetworkServer) Invite(ctx context.Context, req *nodepb.InviteRequest) (*
 
 // NewToken returns a token that leads a centre to this node, which shows a credential of ca.
 func (s *Service) NewToken(code string, ca *x509.Certificate) (identity.Token, error) {
-	return identity.NewToken(s.network.GetNetwork(), code, identity.Fingerprint(ca), s.invitingAddresses()...)
+	addresses := s.invitingAddresses()
+	if own, _ := s.members.Member(s.serverID); own.GetOutgoingOnly() { // only a recovery code leads to such a centre
+		addresses = []string{relay.AddressOf(s.serverID)}
+	}
+	return identity.NewToken(s.network.GetNetwork(), code, identity.Fingerprint(ca), addresses...)
 }
 
 // InviteWith is [NetworkServer.Invite] with a given token, or with a new one if that is nil.

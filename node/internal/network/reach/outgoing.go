@@ -29,7 +29,7 @@ func (s *Service) tunnelsJob() job.Job {
 	return job.Job{
 		Name: "tunnels", Changed: s.c.Ledger.Changed, Every: 5 * time.Second, Restless: true, Pause: time.Second,
 		Run: job.Plain(func(context.Context) error {
-			s.c.Tunnels.Keep(s.isOutgoingOnly())
+			s.c.Tunnels.Keep(s.isOutgoingOnly() && !s.c.IsSuperseded()) // a hub keeps the first that comes
 			return nil
 		}),
 	}

@@ -55,6 +55,7 @@ type Config struct {
 
 	InvitationEnded func(*registrypb.Invitation) bool
 	MayAnnounce     func(context.Context) error // this server's address; needed by the jobs
+	IsSuperseded    func() bool                 // another server has this one's place; likewise
 	Audit           func(logbook.Entry) error
 }
 

@@ -128,8 +128,11 @@ func (s *Service) Job() job.Job {
 	}
 }
 
+// IsSuperseded reports whether this server has stopped because it is a copy, or was declared lost.
+func (s *Service) IsSuperseded() bool { return s.Stopped() != nil && s.PutBack() == nil }
+
 func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
-	if s.Stopped() != nil && s.PutBack() == nil {
+	if s.IsSuperseded() {
 		return 0, nil // no member has anything more to tell
 	}
 
