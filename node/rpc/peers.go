@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
@@ -213,7 +214,7 @@ func (p *Peers) DropUntrusted(grace time.Duration) {
 	p.mu.Unlock()
 	maps.DeleteFunc(suspects, func(_ peerKey, c peerConn) bool {
 		cs := c.shown.Load()
-		if cs == nil {
+		if cs == nil || c.conn.GetState() == connectivity.Idle { // its next handshake checks anew
 			return true
 		}
 		_, err := p.trust.Verify(cs.PeerCertificates[0], x509.ExtKeyUsageServerAuth, cs.PeerCertificates[1:]...)

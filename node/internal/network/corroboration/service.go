@@ -53,10 +53,18 @@ type Service struct {
 	c       Config
 	waivers atomic.Uint64 // counts them, which starts the job
 
+	besideVoters atomic.Pointer[roster] // the last under which another member had a vote
+
 	mu          sync.Mutex // guards the rest
 	confirmed   uint64     // size of the longest checkpoint that another member has shown
 	behindSince time.Time  // since when no member shows a longer one; zero while none is awaited
 	waivedAt    time.Time  // zero unless two officers have waived the rule for this outage
+}
+
+// roster names the members of a state at one time.
+type roster struct {
+	state   *registry.State
+	version uint64
 }
 
 // New returns the service.
@@ -72,7 +80,13 @@ func (p partners) none() bool { return len(p.servers)+len(p.replaced) == 0 }
 
 // others returns no partners unless this server is the only voter: any other centre's statement is committed by a second one.
 func (s *Service) others() (others partners, _ error) {
-	members, err := s.c.State().Members()
+	state := s.c.State()
+	now := roster{state, state.Roster()}
+	if last := s.besideVoters.Load(); last != nil && *last == now { // this is asked at every commit
+		return partners{}, nil
+	}
+
+	members, err := state.Members()
 	if err != nil || s.c.Ask == nil {
 		return partners{}, err
 	}
@@ -81,6 +95,7 @@ func (s *Service) others() (others partners, _ error) {
 		switch {
 		case registry.MemberID(m) == s.c.ServerID:
 		case m.GetVoter():
+			s.besideVoters.Store(&now)
 			return partners{}, nil
 		default:
 			others.servers = append(others.servers, registry.MemberID(m))

@@ -39,7 +39,7 @@ type Timing struct {
 // WAN is the default: a line that stalls for seconds is no death. One takes a minute to notice, and up to two among a hundred members.
 func WAN() Timing {
 	return Timing{
-		ProbeInterval: 5 * time.Second, ProbeTimeout: 3 * time.Second, GossipInterval: 500 * time.Millisecond,
+		ProbeInterval: 5 * time.Second, ProbeTimeout: 3 * time.Second, GossipInterval: time.Second,
 		PushPull: time.Minute, TCP: 5 * time.Second, Suspicion: 6, ToTheDead: time.Minute, Rejoin: 30 * time.Second,
 		Reclaim: 30 * time.Second, Rotation: 20 * time.Second,
 	}
@@ -153,6 +153,7 @@ func (g *Gossip) open() error {
 	mc.PushPullInterval, mc.TCPTimeout, mc.SuspicionMult = t.PushPull, t.TCP, t.Suspicion
 	mc.GossipToTheDeadTime, mc.DeadNodeReclaimTime = t.ToTheDead, t.Reclaim
 	mc.SuspicionMaxTimeoutMult = 2 // a suspicion that nobody confirms; the default would keep a dead member for six minutes
+	mc.RetransmitMult = 2          // a farewell waits for each repeat
 	mc.RequireNodeNames = true
 	mc.EnableCompression = false // of messages of some hundred bytes, for which a compressor takes 64 KB each time
 	mc.LogOutput, mc.Logger = nil, g.logger

@@ -154,11 +154,13 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 
 // isRoundDue spaces the rounds by the size of the network, so that a member gets about one question a second.
 func (s *Service) isRoundDue() bool {
-	pause := time.Minute
-	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 || s.Unconfirmed() || s.hasOnlyHere() {
-		pause = min(pause, time.Duration(len(s.c.Members.Active()))*time.Second)
+	switch paused := time.Since(s.lastRound); {
+	case paused >= time.Minute:
+		return true
+	case paused < time.Duration(len(s.c.Members.Active()))*time.Second:
+		return false
 	}
-	return time.Since(s.lastRound) >= pause
+	return s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 || s.Unconfirmed() || s.hasOnlyHere()
 }
 
 // Busy reports whether the witnesses have yet to be offered this server's position.

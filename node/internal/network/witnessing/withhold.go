@@ -10,6 +10,7 @@ import (
 	"dengbei/node/officer/access"
 	"dengbei/node/status/message"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // Without proof a server is not stopped. But while it may lack a restriction, it shows no record and takes none.
@@ -60,7 +61,7 @@ func (s *Service) awaitConfirmation() {
 
 // hasOthers counts a centre whose new server has yet to enrol.
 func (s *Service) hasOthers() bool {
-	if members, _ := s.memberIDs(); slices.ContainsFunc(members, func(id string) bool { return id != s.c.ServerID }) {
+	if slices.ContainsFunc(s.c.Members.Active(), func(m *registrypb.Member) bool { return registry.MemberID(m) != s.c.ServerID }) {
 		return true
 	}
 
