@@ -236,7 +236,7 @@ func arrows() map[string][]string {
 			"registry/certificate",
 			"cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli", "cmd/dengbei/loopback", "cmd/dengbei/term", "node", "node/officer/access",
 			"node/officer/account", "node/status/alarm", "node/config", "node/console", "node/client/doctor", "node/client/gateway", "node/identity", "node/logbook",
-			"node/nodepb", "node/rpc", "node/client/sheet", "registry", "registry/text/divisionlist", "registry/registrypb",
+			"node/nodepb", "node/rpc", "node/client/sheet", "registry", "registry/text/divisionlist", "registry/text/typed", "registry/registrypb",
 		},
 		"cmd/dengbei/internal/demo": {
 			"chunkstore", "chunkstore/digest", "chunkstore/repository", "cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli",
