@@ -120,7 +120,8 @@ func (t *transport) sendPiece(id raft.ServerID, target raft.ServerAddress, p *ra
 	if len(p.Entries) == 1 && size > minPieceBytes {
 		target += largeSuffix
 	}
-	defer t.awaitTurn(id, size)()
+	last := p.Entries[len(p.Entries)-1].Index
+	defer t.awaitTurn(id, last, size)()
 	if err := t.unfit(); err != nil {
 		return 0, err
 	}
@@ -128,6 +129,9 @@ func (t *transport) sendPiece(id raft.ServerID, target raft.ServerAddress, p *ra
 	*resp = raft.AppendEntriesResponse{}
 	began := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, p, resp)
+	if err == nil && resp.Success {
+		t.noteTaken(id, last)
+	}
 	return time.Since(began), err
 }
 

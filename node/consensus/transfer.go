@@ -131,7 +131,7 @@ func (x *transfer) step() (answer raft.AppendEntriesResponse, err error) {
 			return answer, err
 		}
 	}
-	defer t.awaitTurn(x.id, size)()
+	defer t.awaitTurn(x.id, 0, size)()
 	if err := x.obstacle(); err != nil {
 		return answer, err
 	}

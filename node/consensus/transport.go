@@ -35,6 +35,9 @@ type transport struct {
 	heartbeat  time.Duration             // see Timing
 	quiet      time.Duration             // see Timing
 	lines      lines
+	quick      quickVoters
+	fsm        *countingFSM
+	visible    func(index uint64) (uint64, error) // see Raft.visible
 	committed  committed
 	timeout    time.Duration // of a call
 	asked      chan raft.RPC
@@ -47,7 +50,7 @@ func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 		unfit: r.unfit, logFault: r.disk.logFault, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
 		recovering: r.cfg.Recovering, log: cfg.Logger, running: r.streams.ctx, turns: make(chan struct{}, turns), heartbeat: r.cfg.Timing.Heartbeat,
 		lines:   lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}, installed: map[raft.ServerID]installed{}, told: map[raft.ServerID]told{}},
-		entries: r.entries, quiet: r.cfg.Timing.Quiet,
+		entries: r.entries, fsm: r.fsm, visible: r.visible, quiet: r.cfg.Timing.Quiet,
 		check: r.checkAppend, name: r.nameCommandBefore, refused: r.RefusedLeader,
 		committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
 }

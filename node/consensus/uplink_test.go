@@ -160,6 +160,39 @@ func TestLargeEntriesBehindAThinUplink(t *testing.T) {
 	})
 }
 
+func TestACommitWaitsOnlyForTheCopiesThatItNeeds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const batchBytes, copyTakes = 250_000, 100 * time.Millisecond
+		p := newProvince(t, 5, 4, 0, 0)
+		commit := func() time.Duration {
+			time.Sleep(time.Minute)
+			_, took := p.commit(batchBytes)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			return took + max(time.Until(p.free), 0) // the proposer's answer goes behind what is queued
+		}
+
+		commit()
+		if took := commit(); took > 2*copyTakes+copyTakes/4 {
+			t.Errorf("a commit took %s; two copies need %s", took, 2*copyTakes)
+		}
+
+		quick := slices.Clone(p.members[0].trans.quick.ids)
+		for _, m := range p.members {
+			if slices.Contains(quick, raft.ServerID(m.id)) {
+				must(t, m.Abort())
+			}
+		}
+		if _, took := p.commit(batchBytes); took > time.Second {
+			t.Errorf("the first commit without the quick voters took %s", took)
+		}
+		if took := commit(); took > 2*copyTakes+copyTakes/4 {
+			t.Errorf("the other voters have not taken their place: a commit took %s", took)
+		}
+	})
+}
+
 func TestDeadlineFitsALargeEntry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
