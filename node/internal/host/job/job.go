@@ -38,7 +38,7 @@ type Job struct {
 	Settle  time.Duration // after a change, so that one run takes the changes that come together
 	Pause   time.Duration // after a run, during which a change waits
 
-	// Version is polled every second. A new value starts a run at once and resets the backoff.
+	// Version is polled like a job with a period of a second. A new value starts a run at once and resets the backoff.
 	Version func() uint64
 
 	When    func() bool // a run is skipped while it reports false, as on a node that does not lead; nil: never skipped

@@ -41,3 +41,29 @@ func TestPollingJobsRestUntilSomethingHappens(t *testing.T) {
 		}
 	})
 }
+
+func TestVersionsAreReadLessOftenWhileNothingHappens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var version, reads, runs atomic.Uint64
+		s := NewScheduler(nil, nil, nil)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		s.Wake()
+		go s.Run(ctx, Job{
+			Name: "follows", Version: func() uint64 { reads.Add(1); return version.Load() },
+			Run: Plain(func(context.Context) error { runs.Add(1); return nil }),
+		})
+
+		time.Sleep(time.Minute + time.Second/4)
+		reads.Store(0)
+		if time.Sleep(80 * time.Second); reads.Load() != 10 {
+			t.Errorf("%d reads while nothing happens; want 10", reads.Load())
+		}
+
+		version.Add(1)
+		s.Wake()
+		if synctest.Wait(); runs.Load() != 2 {
+			t.Errorf("%d runs right after a change; want 2", runs.Load())
+		}
+	})
+}

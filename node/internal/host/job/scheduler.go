@@ -192,6 +192,8 @@ type watcher struct {
 	isNew   func() bool // polls the version; nil if there is none
 	due     func()      // is told of a change
 	steps   *clockSteps
+
+	nextPoll func() (regular <-chan time.Time, early <-chan struct{})
 }
 
 func (s *Scheduler) watch(j Job) watcher {
@@ -206,6 +208,10 @@ func (s *Scheduler) watch(j Job) watcher {
 			isNew := j.Version() != seen
 			s.noteActivity(j, func(a *activity) { a.position, a.due = position, isNew })
 			return isNew
+		}
+		w.nextPoll = func() (<-chan time.Time, <-chan struct{}) {
+			pause, woken := s.period(Job{Every: pollEvery, Restless: j.Restless})
+			return tick.After(pause), woken
 		}
 	}
 	return w
@@ -236,13 +242,14 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 		return false
 	}
 	var due, poll <-chan time.Time
+	var pollNow <-chan struct{}
 	if limit > 0 {
 		t := time.NewTimer(limit)
 		defer t.Stop()
 		due = t.C
 	}
 	if w.isNew != nil {
-		poll = tick.After(pollEvery)
+		poll, pollNow = w.nextPoll()
 	}
 	for dueAt := w.steps.now().Add(limit); ; {
 		select {
@@ -261,10 +268,13 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 			Sleep(ctx, w.settle)
 			return false
 		case <-poll:
-			if w.isNew() {
+			if poll, pollNow = w.nextPoll(); w.isNew() {
 				return true
 			}
-			poll = tick.After(pollEvery)
+		case <-pollNow:
+			if poll, pollNow = w.nextPoll(); w.isNew() {
+				return true
+			}
 		}
 	}
 }

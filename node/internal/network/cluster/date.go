@@ -58,7 +58,7 @@ type dates struct {
 // dateJob compares the clocks at every node, and at the leader keeps the registry's time from falling behind.
 func (s *Service) dateJob() job.Job {
 	return job.Job{
-		Name: "own-clock", Every: compareEvery, Version: clockSetting(), Failure: job.Warn("clocks are not compared"),
+		Name: "own-clock", Every: compareEvery, Version: clockSetting(), Restless: true, Failure: job.Warn("clocks are not compared"),
 		Run: func(ctx context.Context) (time.Duration, error) {
 			if err := s.CompareClocks(ctx, 0); err != nil {
 				return 0, err
