@@ -39,7 +39,7 @@ type Timing struct {
 // WAN is the default: a line that stalls for seconds is no death. One takes a minute to notice, and up to two among a hundred members.
 func WAN() Timing {
 	return Timing{
-		ProbeInterval: 5 * time.Second, ProbeTimeout: 3 * time.Second, GossipInterval: time.Second,
+		ProbeInterval: 5 * time.Second, ProbeTimeout: 3 * time.Second, GossipInterval: 2 * time.Second,
 		PushPull: time.Minute, TCP: 5 * time.Second, Suspicion: 6, ToTheDead: time.Minute, Rejoin: 30 * time.Second,
 		Reclaim: 30 * time.Second, Rotation: 20 * time.Second,
 	}

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/tick"
 	"dengbei/registry"
 )
 
@@ -18,6 +20,9 @@ const (
 	// CallWait is how long it waits: for the member's next attempt, and for a handshake over a slow line.
 	CallWait    = 2 * time.Second
 	redialEvery = 500 * time.Millisecond
+
+	// calmRedialEvery is between two members without a vote while the voters run, since those call at once.
+	calmRedialEvery = 15 * time.Second
 
 	// pausedAfter is an age of the last round that only a suspended machine reaches.
 	pausedAfter = 2 * time.Minute
@@ -128,6 +133,22 @@ func (s *Service) callOnReturn(id string, conn *grpc.ClientConn) {
 		}
 		<-attempt.Done()
 		cancel()
+
+		if away {
+			s.leaveCallToVoters(id)
+		}
+	}
+}
+
+// leaveCallToVoters puts the next attempt off while neither member votes and the registry has a quorum.
+func (s *Service) leaveCallToVoters(id string) {
+	for range calmRedialEvery / time.Second {
+		own, _ := s.c.Members.Member(s.c.ServerID)
+		other, _ := s.c.Members.Member(id)
+		if own.GetVoter() || other.GetVoter() || !s.c.Cluster.HasQuorum() || s.running.Err() != nil {
+			return
+		}
+		job.Sleep(s.running, tick.Align(time.Second))
 	}
 }
 
