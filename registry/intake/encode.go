@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -198,11 +201,14 @@ func Parse(b []byte) (*Submission, error) {
 		return s, nil
 	}
 
-	// A member that this release does not know explains more than what follows from it. Only a decoder names one, and it copies b.
-	dec := json.NewDecoder(bytes.NewReader(b))
-	dec.DisallowUnknownFields()
-	if unknown := dec.Decode(new(encodedSubmission)); unknown != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSyntax, unknown)
+	// An unknown member or a wrong value explains more than what follows from it. Only this decoder says where one is.
+	wrong := jsonv2.Unmarshal(b, new(encodedSubmission), jsonv2.RejectUnknownMembers(true))
+	if value, ok := errors.AsType[*jsonv2.SemanticError](wrong); ok {
+		why := cmp.Or(value.Err, fmt.Errorf("a %s does not belong here", value.JSONKind))
+		return nil, fmt.Errorf("%w: at %.200q: %w", ErrSyntax, value.JSONPointer, why)
+	}
+	if text, ok := errors.AsType[*jsontext.SyntacticError](wrong); ok {
+		return nil, fmt.Errorf("%w: after %d bytes: %w", ErrSyntax, text.ByteOffset, text.Err)
 	}
 	return nil, err
 }
@@ -224,18 +230,38 @@ func parse(b []byte) (*Submission, error) {
 	}
 
 	rest, same := b, true
+	var wanted []byte // the piece that b lacks
 	_, err = spell(s, true, func(piece []byte) {
 		if same {
-			rest, same = bytes.CutPrefix(rest, piece)
+			if rest, same = bytes.CutPrefix(rest, piece); !same {
+				wanted = bytes.Clone(piece)
+			}
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
 	if !same || len(rest) > 0 {
-		return nil, fmt.Errorf("%w: not the canonical spelling", ErrSyntax)
+		return nil, misspelling(len(b)-len(rest), rest, wanted)
 	}
 	return s, nil
+}
+
+// misspelling names the first byte at which got, which begins at an offset of a description, differs from want.
+func misspelling(offset int, got, want []byte) error {
+	at := 0
+	for at < min(len(got), len(want)) && got[at] == want[at] {
+		at++
+	}
+
+	excerpt := func(b []byte) string {
+		const shownBytes = 40
+		if len(b) == at {
+			return "the end"
+		}
+		return strconv.Quote(string(b[at:min(len(b), at+shownBytes)]))
+	}
+	return fmt.Errorf("%w: not the canonical spelling: after %d bytes it has %s, want %s", ErrSyntax, offset+at, excerpt(got), excerpt(want))
 }
 
 // checkShape bounds how many values b holds before anything is allocated for them: "{}," is 3 bytes here and more than

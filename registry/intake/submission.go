@@ -202,7 +202,7 @@ func (s *Submission) checkCase() error {
 	case len(s.Agencies) > MaxAgencies:
 		return wrong(fmt.Sprintf("%d agencies, at most %d", len(s.Agencies), MaxAgencies), "name those that hand in records")
 	case !slices.Contains(s.Agencies, s.Registrant):
-		return wrong("do not name the registrant itself", "name every agency that takes part in the case")
+		return wrong("lack the registrant itself", fmt.Sprintf("list every agency that takes part in the case, and at least [%q]", s.Registrant))
 	}
 	for i, a := range s.Agencies {
 		if err := checkName("agency", a, true); err != nil {
