@@ -22,7 +22,7 @@ func isBagMark(file string) bool {
 
 // otherBags checks the bags that are not the package itself: in its folders, and in its archives.
 func (r *reading) otherBags(form string) error {
-	if !r.opt.AllBags || form == FormStream {
+	if !r.opt.AllBags || form == FormStream || form == FormCases {
 		return nil
 	}
 	own := []string{r.base}

@@ -28,7 +28,7 @@ func isXMLCatalogue(file string) bool {
 // nameUnreadLists warns of each catalogue in XML or JSON that no table accounts for. The other forms read their metadata themselves, so
 // there only a name counts.
 func (r *reading) nameUnreadLists(form string) error {
-	if !r.opt.UnusedCatalogues || r.opt.Basic || len(r.files) < 2 {
+	if !r.opt.UnusedCatalogues || r.opt.Basic || len(r.files) < 2 || form == FormCases {
 		return nil
 	}
 	byContent := form == FormFolder || form == FormBag || form == FormTable

@@ -22,6 +22,9 @@ const (
 
 	// FormCatalogue is such a catalogue by itself, without what it lists. It is never recognised: files may have been forgotten.
 	FormCatalogue = "catalogue"
+
+	// FormCases has the cases that an agent has taken from an office's system, each an item. It is never recognised.
+	FormCases = "cases"
 )
 
 // Forms lists the forms that [Options.Form] can name.
@@ -213,6 +216,8 @@ func (r *reading) read(form string) error {
 		return r.eep()
 	case FormCase, FormDocument:
 		return r.parted(form)
+	case FormCases:
+		return r.cases()
 	case FormStream:
 		return r.stream()
 	case FormFolder:

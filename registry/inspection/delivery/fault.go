@@ -160,6 +160,7 @@ var rules = map[string]rule{
 	"eep_content_stray":        {"3-7", "DA/T 48"},
 	"eep_digest":               {"1-1a", "DA/T 48"},
 	"eep_file_differs":         {"1-1a", "DA/T 48"},
+	"case_incomplete":          {"1-12", ""},
 	"parts_metadata_missing":   {"1-12", ""},
 	"part_missing":             {"X-12", "国办发〔2023〕26号 7"},
 	"part_unknown":             {"X-12", ""},

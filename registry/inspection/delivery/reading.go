@@ -97,7 +97,7 @@ func (r *reading) enter(folder string) {
 // form only there, it enters the folder.
 func (r *reading) recognise(want string) string {
 	matches := func(form string) bool { return form != "" && (want == "" || form == want) }
-	if want == FormTable || want == FormCatalogue { // wherever it lies
+	if want == FormTable || want == FormCatalogue || want == FormCases { // wherever it lies
 		return want
 	}
 	if form := r.shows(); matches(form) {

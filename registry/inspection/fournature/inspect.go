@@ -80,6 +80,9 @@ type Package struct {
 	// Continued are the lines that an officer is told or asked about because of their earlier versions.
 	Continued []ContinuedItem
 
+	// Unsearched, if set, is told each file that may be a scan on which nothing has looked for a secrecy mark.
+	Unsearched func(path string)
+
 	// Shortened are the items that new scans would leave with too few pages.
 	Shortened []ShortenedItem
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without

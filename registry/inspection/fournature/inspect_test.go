@@ -494,7 +494,7 @@ func TestEveryCodeHasATextInBothLanguages(t *testing.T) {
 	}
 	want = append(want, "finding."+pagesRead, "finding."+pagesNotRead, "finding."+scansUnsearched)
 	want = append(want, "variant.damage_accepted", "finding.secrecy_damage_unread", "finding."+codeInUse, "finding."+codeRefused)
-	want = append(want, "finding."+CodeItemDestroyed, "finding."+CodeItemGuessed, "finding."+CodeItemKeeps)
+	want = append(want, "finding."+CodeItemDestroyed, "finding."+CodeItemGuessed, "finding."+CodeItemKeeps, "finding."+CodeCaseRepeated)
 	want = append(want, "finding."+CodeFewerPages, "finding."+CodeFewerThanStated, "finding."+CodeItemLacksFiles)
 	want = append(want, "finding."+codeNamed, "finding."+codeBlocked)
 	for _, w := range []intake.PathWarning{intake.WarnDeviceName, intake.WarnWindowsName, intake.WarnControlChars, intake.WarnInvisible} {

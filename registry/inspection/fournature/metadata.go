@@ -322,7 +322,11 @@ func saysYear(values []string, want int) bool {
 
 // unique is 1-8: one archival code is for one item; other numbers and titles that come twice are for a person to compare.
 func (d *describing) unique(o *Described, values map[string][]string) {
-	for _, element := range []string{elementCode, elementNumber, elementTitle} {
+	elements := []string{elementCode, elementNumber, elementTitle}
+	if len(values[intake.CaseKeyElement]) > 0 { // cases of one kind have one title, and their keys tell them apart
+		elements = elements[:1]
+	}
+	for _, element := range elements {
 		for _, v := range values[element] {
 			if v = typed.Code(v); v == "" {
 				continue

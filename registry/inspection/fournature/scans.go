@@ -33,6 +33,9 @@ func (in *inspection) noteUnsearched(e *examined) {
 	if !isDamaged && in.p.ScanSearched != nil && in.p.ScanSearched(e.record, e.file.Path) {
 		return
 	}
+	if in.p.Unsearched != nil {
+		in.p.Unsearched(e.file.Path)
+	}
 	if in.unsearchedScans++; in.unsearchedScans == 1 {
 		in.firstUnsearched = fileOf{e.record, e.file.Path}
 	}

@@ -39,7 +39,10 @@ func startsCustom(in *bufio.Reader) bool {
 }
 
 // readCustom reads one dump. It returns [io.ErrUnexpectedEOF] if a block is missing or incomplete.
-func readCustom(in *bufio.Reader) error {
+func readCustom(in *bufio.Reader) error { return walkCustom(in, (*customReader).skipChunks) }
+
+// walkCustom is [readCustom] with a reader of the chunks of each block.
+func walkCustom(in *bufio.Reader, readChunks func(*customReader)) error {
 	r := &customReader{in: in, malformed: errDialect}
 	r.header(formatCustom)
 
@@ -58,10 +61,10 @@ func readCustom(in *bufio.Reader) error {
 		delete(pending, id)
 
 		if kind == blockRows {
-			r.skipChunks()
+			readChunks(r)
 		}
 		for kind == blockLargeObjects && r.number() != 0 {
-			r.skipChunks()
+			readChunks(r)
 		}
 	}
 
@@ -78,8 +81,9 @@ type customReader struct {
 	malformed error // what an impossible value means in the present part
 	buf       [8]byte
 
-	version     byte
-	offsetBytes int32
+	version      byte
+	offsetBytes  int32
+	isCompressed bool
 }
 
 func (r *customReader) header(formats ...byte) {
@@ -89,9 +93,9 @@ func (r *customReader) header(formats ...byte) {
 	r.require(h[0] == 1 && oldestVersion <= r.version && r.version <= versionRelKind && h[3] == 4 && slices.Contains(formats, h[5]))
 
 	if r.version >= versionCompression {
-		r.skip(1)
+		r.isCompressed = r.bytes(1)[0] != 0
 	} else {
-		r.number()
+		r.isCompressed = r.number() != 0
 	}
 	for range 7 { // the time
 		r.number()

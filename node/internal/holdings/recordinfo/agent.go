@@ -13,9 +13,17 @@ const maxAgentBytes = 300
 
 // SealAgent adds to the hidden fields of a new record which agent has made it, if it says so.
 func SealAgent(hidden keyring.Hidden, rec *intake.Record) {
+	if agent := AgentOf(rec); agent != "" {
+		hidden.Fields[SealedAgent] = agent
+	}
+}
+
+// AgentOf returns the agent that a record names, or "".
+func AgentOf(rec *intake.Record) (agent string) {
 	for _, e := range rec.Metadata {
 		if e.Name == intake.AgentElement && len(e.Value) <= maxAgentBytes {
-			hidden.Fields[SealedAgent] = e.Value
+			agent = e.Value
 		}
 	}
+	return agent
 }
