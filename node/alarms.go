@@ -145,6 +145,8 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 		}
 		return s.Preservation.SuspectAlarms()
 	})
+	add(alarm.Version, s.Pipeline.SuspectVersions)
+	try(alarm.DataRequest, func() ([]error, error) { return s.Retrieval.RecoveryRequests(n.ledger.Date()) })
 	try(alarm.Shortfall, s.Offsite.FallShort)
 	add(alarm.Lag, func() []error { return condition(s.Offsite.Lag() > mostLag, message.New("copy.lagging")) })
 	add(alarm.Line, func() (found []error) {

@@ -52,7 +52,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 			" code_from_hint confirmed_volumes_hint title_from_hint path_from_hint volume_tables_hint without_files_hint",
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
-		"suspect": "empty collapsed incomplete reload-failed",
+		"suspect": "empty collapsed incomplete other-kind rewritten reload-failed",
 		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable read-only",
 		"problem": "unsupported damaged encrypted limit no-page shared", "note": "text-only truncated font-missing scan-omitted incomplete",
 	} {

@@ -30,6 +30,8 @@ func guideName(path string, role identity.Role) string {
 		return "dispose"
 	case "members/region", "members/describe-region", "members/approve-region", "members/decline-region":
 		return "region"
+	case "series":
+		return "lost-database"
 	case "accounts/successor":
 		return "leave"
 	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost", "members/put-back",

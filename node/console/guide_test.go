@@ -28,8 +28,8 @@ func TestEveryPageLeadsIntoTheHandbook(t *testing.T) {
 			}
 		}
 	}
-	if len(languages) != 24 {
-		t.Errorf("pages link to %v; want the contents and eleven tasks, in both languages", languages)
+	if len(languages) != 26 {
+		t.Errorf("pages link to %v; want the contents and twelve tasks, in both languages", languages)
 	}
 
 	for file, lang := range languages {

@@ -106,8 +106,8 @@ func (p usePage) WholeItems() []*nodepb.Item {
 
 // Downloads is the field for how many an approval allows. Three leave room for downloads that break off.
 func (p usePage) Downloads(label, hint string) routine.Field {
-	f := p.Field("number", "restores", label, false)
-	f.Value, f.Hint = cmp.Or(f.Value, strconv.Itoa(max(3, len(p.GetRequest().GetSelection().GetItems())))), hint
+	f, selection := p.Field("number", "restores", label, false), p.GetRequest().GetSelection()
+	f.Value, f.Hint = cmp.Or(f.Value, strconv.Itoa(max(3, len(selection.GetItems()), len(selection.GetNumbers())))), hint
 	return f
 }
 

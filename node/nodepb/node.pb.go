@@ -4172,6 +4172,7 @@ type Submission struct {
 	EarlierReasons   []string               `protobuf:"bytes,240,rep,name=earlier_reasons,json=earlierReasons,proto3" json:"earlier_reasons,omitempty"` // why an officer has returned or refused it, before it was sent again unchanged
 	WithheldFor      string                 `protobuf:"bytes,370,opt,name=withheld_for,json=withheldFor,proto3" json:"withheld_for,omitempty"`          // number of a blocked or purged record; it has an item of that, and can only be turned down
 	Erasable         bool                   `protobuf:"varint,371,opt,name=erasable,proto3" json:"erasable,omitempty"`                                  // it is turned down and keeps the paper of a purge or disposal open; a refusal erases it
+	Suspect          string                 `protobuf:"bytes,372,opt,name=suspect,proto3" json:"suspect,omitempty"`                                     // of a version that waits for a decision: other-kind or rewritten, as in Record
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4512,6 +4513,13 @@ func (x *Submission) GetErasable() bool {
 		return x.Erasable
 	}
 	return false
+}
+
+func (x *Submission) GetSuspect() string {
+	if x != nil {
+		return x.Suspect
+	}
+	return ""
 }
 
 // Outstanding is what an announced submission lacks.
@@ -5873,7 +5881,8 @@ type Record struct {
 	Undisclosed       bool                   `protobuf:"varint,28,opt,name=undisclosed,proto3" json:"undisclosed,omitempty"`                                      // files and size_bytes are left out: they are not for the caller, or this node cannot know them
 	Converts          string                 `protobuf:"bytes,70,opt,name=converts,proto3" json:"converts,omitempty"`                                             // number of the record whose content this one has in other formats, if this node may know it; Show only
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
-	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed, incomplete or reload-failed; at its own centre
+	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed, incomplete, other-kind, rewritten or reload-failed; at its own centre
+	NewPercent        *uint32                `protobuf:"varint,198,opt,name=new_percent,json=newPercent,proto3,oneof" json:"new_percent,omitempty"`               // estimated share of a version's rows that the last good one before it lacks; absent: not known
 	Overdue           bool                   `protobuf:"varint,197,opt,name=overdue,proto3" json:"overdue,omitempty"`                                             // it is the newest version of a series that came regularly and has stopped; at its own centre
 	Caveats           []*Caveat              `protobuf:"bytes,192,rep,name=caveats,proto3" json:"caveats,omitempty"`                                              // what a dump in it may lack, if the caller may see its hidden fields
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
@@ -6025,6 +6034,13 @@ func (x *Record) GetSuspect() string {
 		return x.Suspect
 	}
 	return ""
+}
+
+func (x *Record) GetNewPercent() uint32 {
+	if x != nil && x.NewPercent != nil {
+		return *x.NewPercent
+	}
+	return 0
 }
 
 func (x *Record) GetOverdue() bool {
@@ -12448,7 +12464,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\x93\f\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xae\f\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -12505,7 +12521,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05items\x18\xef\x01 \x01(\x04R\x05items\x12(\n" +
 	"\x0fearlier_reasons\x18\xf0\x01 \x03(\tR\x0eearlierReasons\x12\"\n" +
 	"\fwithheld_for\x18\xf2\x02 \x01(\tR\vwithheldFor\x12\x1b\n" +
-	"\berasable\x18\xf3\x02 \x01(\bR\berasable\"\x99\x01\n" +
+	"\berasable\x18\xf3\x02 \x01(\bR\berasable\x12\x19\n" +
+	"\asuspect\x18\xf4\x02 \x01(\tR\asuspect\"\x99\x01\n" +
 	"\vOutstanding\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
@@ -12628,7 +12645,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
 	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
 	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xe7\x06\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\x9e\a\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12646,7 +12663,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\vundisclosed\x18\x1c \x01(\bR\vundisclosed\x12\x1a\n" +
 	"\bconverts\x18F \x01(\tR\bconverts\x12-\n" +
 	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12\x19\n" +
-	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12\x19\n" +
+	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12%\n" +
+	"\vnew_percent\x18\xc6\x01 \x01(\rH\x01R\n" +
+	"newPercent\x88\x01\x01\x12\x19\n" +
 	"\aoverdue\x18\xc5\x01 \x01(\bR\aoverdue\x122\n" +
 	"\acaveats\x18\xc0\x01 \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\x12 \n" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12\x13\n" +
@@ -12654,7 +12673,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12!\n" +
 	"\fcarrier_sets\x18( \x03(\tR\vcarrierSets\x12\x13\n" +
 	"\x04held\x18\x90\x03 \x01(\bR\x04heldB\x11\n" +
-	"\x0f_earlier_events\"\xd6\x01\n" +
+	"\x0f_earlier_eventsB\x0e\n" +
+	"\f_new_percent\"\xd6\x01\n" +
 	"\vRecordEvent\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x16\n" +

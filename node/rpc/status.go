@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
@@ -267,6 +268,16 @@ func (e *Error) Is(target error) bool {
 		}
 	}
 	return false
+}
+
+// Reasons returns an error for each public reason, as a client gets it.
+func Reasons() (all []*Error) {
+	for _, r := range statusRows {
+		if !slices.ContainsFunc(all, func(e *Error) bool { return e.Reason == r.reason }) {
+			all = append(all, &Error{Code: r.code, Reason: r.reason, Message: r.err.Error()})
+		}
+	}
+	return all
 }
 
 // ByReason returns the sentinel of a public reason, or an error with the reason's name.

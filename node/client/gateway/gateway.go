@@ -103,6 +103,7 @@ func New(dial Dial) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(Prefix, api)
 	mux.HandleFunc("GET "+Prefix+"openapi.json", serveDocument)
+	mux.HandleFunc("GET "+Prefix+"openapi-units.json", serveUnitsDocument)
 	mux.HandleFunc("GET "+Prefix+"{$}", servePage)
 	sites := http.NewCrossOriginProtection()
 	sites.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -166,8 +166,8 @@ func (d *document) value(f protoreflect.FieldDescriptor) *schema {
 	return &schema{Type: "integer"}
 }
 
-// described is the document as JSON and as a page. Both are the same on every node of a build.
-var described = sync.OnceValues(func() (text, page []byte) {
+// describe returns the document of some routes.
+func describe(routes []Route) (*document, error) {
 	d := &document{Paths: map[string]map[string]*operation{}, Schemas: map[string]*schema{"Problem": {
 		Type: "object", Description: "RFC 9457", Properties: map[string]*schema{
 			"title": {Type: "string"}, "status": {Type: "integer"}, "detail": {Type: "string", Description: "for people"},
@@ -175,12 +175,18 @@ var described = sync.OnceValues(func() (text, page []byte) {
 		},
 	}}}
 	unread := json.Unmarshal(commentsFile, &d.comments)
-	for _, r := range Routes() {
+	for _, r := range routes {
 		if d.Paths[Prefix+r.Path] == nil {
 			d.Paths[Prefix+r.Path] = map[string]*operation{}
 		}
 		d.Paths[Prefix+r.Path][strings.ToLower(r.Verb)] = d.operation(r)
 	}
+	return d, unread
+}
+
+// described is the document as JSON and as a page. Both are the same on every node of a build.
+var described = sync.OnceValues(func() (text, page []byte) {
+	d, unread := describe(Routes())
 	text, err := json.Marshal(object{
 		"openapi": "3.0.3", "info": object{"title": "dengbei", "version": "1"}, "paths": d.Paths,
 		"components": object{"schemas": d.Schemas, "securitySchemes": object{"secret": object{"type": "http", "scheme": "bearer"}}},

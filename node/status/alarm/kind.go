@@ -55,6 +55,7 @@ const (
 	Duplicate   Kind = "duplicate"
 	Conversion  Kind = "conversion"
 	Version     Kind = "version"
+	DataRequest Kind = "data-request"
 	Address     Kind = "address"
 	Unreachable Kind = "unreachable"
 	Collector   Kind = "collector"
@@ -120,6 +121,7 @@ var kinds = map[Kind]struct {
 	Reduced:     {Warning, Node},
 	Conversion:  {Warning, Records},
 	Version:     {Warning, Records},
+	DataRequest: {Warning, Records},
 	Address:     {Warning, Network},
 	Unreachable: {Warning, Network},
 	Collector:   {Warning, Security},

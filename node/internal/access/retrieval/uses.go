@@ -253,7 +253,9 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 			}
 		}
 		days := time.Duration(cmp.Or(req.GetDays(), useDays)) * 24 * time.Hour
-		c.UntilMillis, c.Restores = s.ledger.Date().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), uint32(len(u.request.GetSelection().GetItems())), 1)
+		_, versions := s.seriesAsked(u)
+		items := uint32(len(u.request.GetSelection().GetItems()))
+		c.UntilMillis, c.Restores = s.ledger.Date().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), items, versions, 1)
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/text/typed"
 )
@@ -26,7 +27,7 @@ type likeness int
 
 const (
 	sameInAll likeness = iota + 1
-	sameKey            // only between imports: a unit may number its items anew
+	sameKey            // only between imports, and for an agent's cases: a unit may number its items anew
 	sameTitleAndFiles
 	sameCodeAndFiles
 	sameCodeAndTitle
@@ -83,6 +84,9 @@ func (m marker) of(it *item.Item) []mark {
 	if unpacked, _ := filesOf(asUnpacked(it)); unpacked != content { // the next version may come as plain files
 		all = append(all, markOf(sameTitleAndFiles, it.Title, unpacked), markOf(sameCodeAndFiles, code, unpacked))
 	}
+	if key := caseKeyOf(it); key != "" {
+		all = append(all, markOf(sameKey, key))
+	}
 	if m.source != "" {
 		key, _ := importplan.Identify(it)
 		tag := uint64(exclusion.TagOf(key))
@@ -93,6 +97,16 @@ func (m marker) of(it *item.Item) []mark {
 	}
 	return all
 }
+
+// ofLine returns the marks by which a line looks for its item. A case has only its key, since two cases may be alike in all else.
+func (m marker) ofLine(line *item.Item) []mark {
+	if key := caseKeyOf(line); key != "" && m.source == "" {
+		return []mark{markOf(sameKey, key)}
+	}
+	return m.of(line)
+}
+
+func caseKeyOf(it *item.Item) string { return itemlist.JoinedValue(it.Metadata, intake.CaseKeyElement) }
 
 // ofRegistered returns the marks of an item whose source may or may not have followed its corrections and take-overs.
 func (m marker) ofRegistered(first, now *item.Item, sourceFiles []item.File) []mark {

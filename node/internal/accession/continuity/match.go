@@ -67,6 +67,9 @@ func pairOf(e *Earlier, ordinal int, line *item.Item, guessed, confirmed bool) P
 }
 
 func (p Pair) hasCodeOf(line *item.Item) bool {
+	if key := caseKeyOf(line); key != "" && key == caseKeyOf(p.Current.Item) {
+		return true
+	}
 	return line.Code != "" && typed.CodeKey(line.Code) == typed.CodeKey(p.Current.Item.Code)
 }
 
@@ -86,7 +89,7 @@ func bestMatches(m marker, lines []*item.Item, earlier []*Earlier) []likeItem {
 
 	marks := make([][]mark, len(lines))
 	for i, line := range lines {
-		marks[i] = m.of(line)
+		marks[i] = m.ofLine(line)
 	}
 	dropShared(marks)
 

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/store/storage"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -42,6 +44,10 @@ func (s *Service) InDelivery(ctx context.Context, sub *intake.Submission, open O
 	var matched []deliveredFile
 	alone := true
 	err = v.eachFile(ctx, sub, open, func(f deliveredFile) (err error) {
+		// A purge of one case takes the descriptions of all, since they belong to no item.
+		if sub.Records[f.Record].Form == delivery.FormCases && !strings.Contains(f.Path, "/") {
+			return nil
+		}
 		if f.matches, _, err = v.matches([]digest.Digest{f.sum}); len(f.matches) > 0 {
 			matched = append(matched, f)
 		} else {

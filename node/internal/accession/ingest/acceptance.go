@@ -81,6 +81,13 @@ func (d *Pipeline) accept(id digest.Digest, sub *intake.Submission, officer stri
 	if err := d.checkReturning(ctx, a); err != nil {
 		return err
 	}
+	if filelist.HasCases(sub) {
+		d.acceptingCases.Lock()
+		defer d.acceptingCases.Unlock()
+		if err := d.checkCases(ctx, a); err != nil {
+			return err
+		}
+	}
 
 	return d.files.Assign(func(codes *filelist.Assignment) error {
 		for record := range sub.Records {

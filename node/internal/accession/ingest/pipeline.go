@@ -83,7 +83,8 @@ type Pipeline struct {
 	formats  atomic.Pointer[fournature.Formats] // loaded with the first inspection, dropped when there are none for a while
 	lastUsed atomic.Int64                       // when, in milliseconds
 
-	searches searches
+	searches   searches
+	suspicions sync.Map // by submission, the [suspect.Reason] of a waiting version
 
 	wake chan struct{} // something may be ready for a next step
 
@@ -94,6 +95,8 @@ type Pipeline struct {
 	SpoolDir       string // for item lists on their way into a snapshot
 
 	confirming sync.Mutex // held while a report gets an officer's word
+
+	acceptingCases sync.Mutex // held from the search for repeated cases until the acceptance is stored
 
 	useNewKeys func(context.Context) error
 
@@ -249,6 +252,9 @@ func (d *Pipeline) SetState(id digest.Digest, change func(*intake.State) error) 
 	if err == nil {
 		d.auditDecision(before, *after)
 		d.noteError(id, nil)
+		if after.Phase != intake.Inspected {
+			d.suspicions.Delete(id)
+		}
 		d.mu.Lock()
 		delete(d.left, id)
 		delete(d.questions, id)
@@ -527,6 +533,7 @@ func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
 	if state.Phase != intake.Inspected {
 		return nil
 	}
+	defer d.judgeWaiting(ctx, id, sub)
 	return d.DecideByPolicy(id, sub, state)
 }
 
@@ -559,6 +566,8 @@ func (d *Pipeline) inspectReceived(ctx context.Context, id digest.Digest, sub *i
 	limit := d.timeFor(sub)
 	inTime, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	var unsearched []string
+	scans.noteUnsearched = func(path string) { unsearched = append(unsearched, path) }
 	report, err := d.report(inTime, id, sub, scans)
 	if err != nil && inTime.Err() != nil && ctx.Err() == nil {
 		return nil, d.TurnBack(id, "system", intake.Reason{Item: "TIME", Record: -1, Text: fmt.Sprintf("the inspection took longer than %s", limit),
@@ -574,6 +583,10 @@ func (d *Pipeline) inspectReceived(ctx context.Context, id digest.Digest, sub *i
 	sum, err := d.quarantine.PutReport(id, text)
 	if err != nil {
 		return nil, fmt.Errorf("keep report: %w", err)
+	}
+	if reasons := casesToSplitOff(sub, report, unsearched); len(reasons) > 0 {
+		_ = os.Remove(d.journalPath(id))
+		return nil, d.split(id, sum, report, reasons)
 	}
 	err = d.SetState(id, func(s *intake.State) error {
 		s.Phase, s.Report, s.Inspection = intake.Inspected, sum, string(report.Overall)
@@ -614,7 +627,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	if p.KeptOut, err = d.keptOut(ctx, id, sub); err != nil {
 		return nil, err
 	}
-	p.Continued = d.continuedItems(ctx, id, sub)
+	p.Continued, p.Unsearched = append(d.continuedItems(ctx, id, sub), d.repeatedCases(ctx, id, sub)...), scans.noteUnsearched
 	if p.Shortened, err = d.shortenedItems(ctx, id, sub); err != nil {
 		return nil, err
 	}

@@ -91,6 +91,8 @@ type scanFindings struct {
 	held     []fournature.HeldScan
 	pages    fournature.ScanPages
 	coverage scanCoverage
+
+	noteUnsearched func(path string) // may be nil
 }
 
 func (d *Pipeline) usesOCR(sub *intake.Submission) bool {

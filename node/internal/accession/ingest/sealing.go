@@ -228,6 +228,9 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		return nil, bag, err
 	}
 	recordinfo.SealAgent(hidden, rec)
+	if err := d.sealProfile(ctx, a, hidden); err != nil {
+		return nil, bag, err
+	}
 	if err := recordinfo.SealCaveats(hidden, caveats); err != nil {
 		return nil, bag, err
 	}

@@ -10,8 +10,10 @@ import (
 	"dengbei/chunkstore/archive"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/series"
+	"dengbei/node/internal/holdings/suspect"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -107,4 +109,22 @@ func (d *Pipeline) bag(ctx context.Context, a *Accepted, ordinal int, digests in
 // OpenFile opens a payload file of a submission in the quarantine, or returns an error matching [intake.ErrNotFound].
 func (s *Service) OpenFile(id digest.Digest, record int, path string) (series.File, error) {
 	return s.pipeline.quarantine.Open(id, record, path)
+}
+
+// sealProfile adds to the hidden fields of a version what it is compared with its neighbours by.
+func (d *Pipeline) sealProfile(ctx context.Context, a *Accepted, hidden keyring.Hidden) error {
+	if a.Sub.Series == "" {
+		return nil
+	}
+
+	profile, err := d.profileOf(ctx, a.ID, a.Sub)
+	if err == nil {
+		profile.Seal(hidden)
+	}
+	return err
+}
+
+func (d *Pipeline) profileOf(ctx context.Context, id digest.Digest, sub *intake.Submission) (*suspect.Profile, error) {
+	open := func(path string) (suspect.File, error) { return d.quarantine.Open(id, 0, path) }
+	return suspect.Measure(ctx, sub.Records[0].Files, open)
 }

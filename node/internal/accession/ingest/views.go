@@ -50,6 +50,7 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 		Inspection: st.Inspection, DecidedBy: st.DecidedBy, Numbers: st.Numbers, Batch: st.Batch, Series: st.Series,
 		LastError: trouble.Text, LastErrorParts: rpc.PartsOf(trouble), ReceiptNumber: intake.ReceiptNumber(id.Hex()),
 	}
+	v.Suspect = string(s.pipeline.suspicionOf(&st.Summary))
 	v.OpenQuestions = uint32(s.pipeline.questionsOf(&st.Summary).count)
 	if !st.Corrects.IsZero() {
 		v.Corrects = st.Corrects.Hex()

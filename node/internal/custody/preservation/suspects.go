@@ -66,6 +66,10 @@ func describeSuspect(v suspect.Version) *message.Message {
 		return message.New("version.collapsed", "record", record, "name", series)
 	case suspect.Incomplete:
 		return message.New("version.incomplete", "record", record, "name", series)
+	case suspect.OtherKind:
+		return message.New("version.other_kind", "record", record, "name", series)
+	case suspect.Rewritten:
+		return message.New("version.rewritten", "record", record, "name", series)
 	default:
 		return message.New("version.reload_failed", "record", record, "name", series)
 	}

@@ -141,6 +141,9 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 			return nil, err
 		}
 		v.Suspect = string(found.Reasons[rec.GetVersion()])
+		if percent, isKnown := found.NewPercent[rec.GetVersion()]; isKnown {
+			v.NewPercent = &percent
+		}
 		v.Overdue, _ = found.Overdue(s.c.Ledger.State(), rec, s.c.Ledger.Date()) // the alarm reports an error
 	}
 	v.ConversionDiffers, err = recordinfo.ConversionDiffers(state, rec.GetSeq())

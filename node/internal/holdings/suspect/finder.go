@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/status/cadence"
 	"dengbei/registry"
+	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
@@ -22,9 +23,10 @@ const lookBack = 100
 
 // Findings are the suspect versions of one series. They are shared: do not change them.
 type Findings struct {
-	Reasons map[uint64]Reason // by version
-	Open    []Version         // those that somebody has to act on, oldest first
-	Cadence cadence.Cadence   // of all versions, by their receipt
+	Reasons    map[uint64]Reason // by version
+	NewPercent map[uint64]uint32 // by version: how many of its rows the last good one before it lacks
+	Open       []Version         // those that somebody has to act on, oldest first
+	Cadence    cadence.Cadence   // of all versions, by their receipt
 
 	versions uint64
 	basis    []*registrypb.Record // the findings hold while these are unchanged
@@ -75,12 +77,15 @@ func (f *Finder) Judge(unit, name string) (History, Findings, error) {
 	}
 	h.judge()
 	open, lastGood := h.open()
-	found := Findings{Reasons: map[uint64]Reason{}, Open: open, versions: uint64(len(h))}
+	found := Findings{Reasons: map[uint64]Reason{}, NewPercent: map[uint64]uint32{}, Open: open, versions: uint64(len(h))}
 	var received []time.Time
 	for _, v := range h {
 		received = append(received, time.UnixMilli(v.Record.GetReceivedAtMillis()))
 		if v.Reason != "" && !registry.Blocked(v.Record) {
 			found.Reasons[v.Record.GetVersion()] = v.Reason
+		}
+		if v.change != nil && !registry.Blocked(v.Record) {
+			found.NewPercent[v.Record.GetVersion()] = v.change.addedPercent()
 		}
 		if v.Record.GetVersion() >= lastGood.GetVersion() || v.Reason == ReloadFailed {
 			found.basis = append(found.basis, v.Record)
@@ -89,6 +94,17 @@ func (f *Finder) Judge(unit, name string) (History, Findings, error) {
 	found.Cadence = cadence.OfSeries(received)
 	f.cache[seriesID{unit, name}] = found
 	return h, found, nil
+}
+
+// Foresee returns whether a version with this profile would be [OtherKind] or [Rewritten] if it were registered now.
+func (f *Finder) Foresee(sub *intake.Submission, p *Profile) (Reason, error) {
+	h, err := f.read(sub.Registrant, sub.Series)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return "", err
+	}
+
+	_, reason := h.judge()[recordinfo.AgentOf(&sub.Records[0])].compare(p)
+	return reason, nil
 }
 
 func (f *Finder) read(unit, name string) (History, error) {
@@ -133,7 +149,7 @@ func (v *Version) measure(hidden keyring.Hidden) {
 		v.caveats = append(v.caveats, c.GetCode())
 	}
 	_, v.sizeBytes = hidden.Payload()
-	v.agent, v.measured = hidden.Fields[recordinfo.SealedAgent], true
+	v.agent, v.profile, v.measured = hidden.Fields[recordinfo.SealedAgent], profileIn(hidden), true
 }
 
 // Mark returns the newest confirmation or failed reload of a version, or nil.

@@ -19,6 +19,8 @@ const (
 	Collapsed    Reason = "collapsed"  // less than half of the largest version since the last confirmation
 	Incomplete   Reason = "incomplete" // its inspection has found that a dump lacks data
 	ReloadFailed Reason = "reload-failed"
+	OtherKind    Reason = "other-kind" // than the last good version, or random bytes have taken the place of some rows
+	Rewritten    Reason = "rewritten"  // far more of its rows are replaced than usual
 )
 
 // restartFactor is the growth at which a version is kept like the first of a series. Those before it may have been failed exports with
@@ -34,6 +36,8 @@ type Version struct {
 	sizeBytes uint64
 	caveats   []string   // codes of what its dumps may lack
 	agent     string     // the agent that made it, if it says
+	profile   *Profile   // nil if it has none
+	change    *change    // since the last good version of its agent; nil if that is not known
 	mark      life.Event // the newer of ReloadFailed and VersionConfirmed, if any
 	restart   bool       // see restartFactor
 }
@@ -61,11 +65,16 @@ func (v Version) inForce() bool {
 // History is the versions of a series, oldest first.
 type History []Version
 
-// judge sets the verdicts. Comparing with the largest version, not the previous one, also finds gradual shrinking.
-func (h History) judge() {
+// judge sets the verdicts. Comparing with the largest version, not the previous one, also finds gradual shrinking. It returns
+// what the next version of each agent is compared with.
+func (h History) judge() (baselines map[string]baseline) {
 	var largest uint64
+	baselines = map[string]baseline{}
 	for i := range h {
 		v := &h[i]
+		var tampered Reason
+		v.change, tampered = baselines[v.agent].compare(v.profile)
+
 		switch {
 		case !v.measured:
 		case v.mark == life.VersionConfirmed:
@@ -78,10 +87,17 @@ func (h History) judge() {
 			v.Reason = Collapsed
 		case v.lacksData():
 			v.Reason = Incomplete
+		default:
+			v.Reason = tampered
+		}
+
+		if v.measured && v.Reason == "" {
+			baselines[v.agent] = baselines[v.agent].after(v)
 		}
 		v.restart = v.sizeBytes > restartFactor*largest
 		largest = max(largest, v.sizeBytes)
 	}
+	return baselines
 }
 
 // open returns the suspect versions that somebody has to act on, oldest first, and the last good version or nil. A later good version

@@ -176,11 +176,12 @@ func (n *Notifier) follow(ctx context.Context, i int, f Facts) (changed bool) {
 			continue
 		}
 		open = append(open, a)
+		isAwaited := a.Kind == alarm.DataRequest // an office is out of work until somebody answers
 		switch _, told := m.Told[a.ID()]; {
 		case told:
 			m.Told[a.ID()] = f.At
-		case !a.Incident() && f.At.Sub(a.Since) < patience, f.At.Sub(m.Last[a.Kind]).Abs() < pause:
-		case a.Kind.Severity() == alarm.Critical || !r.Quiet(f.At):
+		case !a.Incident() && f.At.Sub(a.Since) < patience, !isAwaited && f.At.Sub(m.Last[a.Kind]).Abs() < pause:
+		case isAwaited || a.Kind.Severity() == alarm.Critical || !r.Quiet(f.At):
 			news = append(news, a)
 		}
 	}
