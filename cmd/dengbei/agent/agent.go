@@ -33,6 +33,12 @@ type Centre interface {
 // centre does not take it.
 var ErrRefused = errors.New("not taken as it was described")
 
+// ErrFaulty is matched beside [ErrRefused] if the reason lies in what was described, and not in the state of the centre or the unit.
+var ErrFaulty = errors.New("faulty")
+
+// ErrUnknown is matched by errors of [Centre.Show] for a submission that the centre does not have.
+var ErrUnknown = errors.New("unknown to the centre")
+
 // Request is what becomes one submission.
 type Request struct {
 	Job      *Job
@@ -41,6 +47,11 @@ type Request struct {
 	Amends   string // number of the record whose place it takes, or ""
 	Series   string // that it is a version of, if the centre knows series; or ""
 	Agent    string // tells this job's versions from those of a job with the same series on another machine
+
+	// Of a batch of cases:
+	Title    string
+	Case     string   // ID of its only case, if that is a joint one
+	Agencies []string // that take part in it
 }
 
 // Parcel is a submission as it was described.
@@ -60,6 +71,7 @@ type Word struct {
 
 	Incomplete bool // its certificate names something that a dump in it may lack
 	Copied     bool // another centre has it, so that the unit's files may go
+	ByProgram  bool // no officer has turned it down
 }
 
 // States after which the centre does no more.
@@ -78,6 +90,7 @@ type Agent struct {
 	lock   *os.File
 
 	journals []*journal // of the jobs in their order; nil before they are opened
+	caseJobs []*caseJob // likewise
 }
 
 // lockFile lies in the state directory.
@@ -96,11 +109,20 @@ func Open(c *Config, centre Centre, log *slog.Logger) (*Agent, error) {
 		return nil, errors.Join(fmt.Errorf("lock %s for this agent alone: %w", c.State, err), f.Close())
 	}
 	warnUnprotected(log, protectState(c.State))
-	return &Agent{config: c, centre: centre, log: log, now: time.Now, lock: f, journals: make([]*journal, len(c.Jobs))}, nil
+	return &Agent{
+		config: c, centre: centre, log: log, now: time.Now, lock: f, journals: make([]*journal, len(c.Jobs)), caseJobs: make([]*caseJob, len(c.Jobs)),
+	}, nil
 }
 
 // Close ends the use of the state directory. Nothing may run.
-func (a *Agent) Close() error { return a.lock.Close() }
+func (a *Agent) Close() (err error) {
+	for _, c := range a.caseJobs {
+		if c != nil {
+			err = errors.Join(err, c.close())
+		}
+	}
+	return errors.Join(err, a.lock.Close())
+}
 
 // pause is how long a job rests between looking whether it is due, and for news of what it has handed in.
 const pause = 10 * time.Second
@@ -108,10 +130,14 @@ const pause = 10 * time.Second
 // retryAfter is how long a run that failed rests: it may read a whole folder, or dump a whole database, to fail again.
 const retryAfter = 5 * time.Minute
 
-// Run works until ctx ends. Jobs do not wait for each other.
+// Run works until ctx ends. Jobs do not wait for each other. [Agent.Listen] comes first.
 func (a *Agent) Run(ctx context.Context) {
 	var jobs sync.WaitGroup
 	for i := range a.config.Jobs {
+		if c := a.caseJobs[i]; c != nil {
+			jobs.Go(func() { c.run(ctx) })
+			continue
+		}
 		jobs.Go(func() {
 			for {
 				_ = a.turn(ctx, i, false) // it was logged and written down
@@ -140,17 +166,28 @@ func (a *Agent) eachJob(ctx context.Context, anyway bool) error {
 	return failed
 }
 
+func (a *Agent) journalOf(i int) (_ *journal, err error) {
+	if name := a.config.Jobs[i].Name; a.journals[i] == nil {
+		if a.journals[i], err = openJournal(a.config.State, name); err == nil && !acl.Protected(a.journals[i].dir) {
+			warnUnprotected(a.log.With("job", name), acl.ProtectTree(a.journals[i].dir)) // a new one, whose parent may be shared
+		}
+	}
+	return a.journals[i], err
+}
+
 // turn runs a job if it is due and fetches news. What goes wrong is written down, logged once for each new trouble, and returned.
 func (a *Agent) turn(ctx context.Context, i int, anyway bool) error {
 	job := &a.config.Jobs[i]
 	log := a.log.With("job", job.Name)
-	var err error
-	if a.journals[i] == nil {
-		if a.journals[i], err = openJournal(a.config.State, job.Name); err == nil && !acl.Protected(a.journals[i].dir) {
-			warnUnprotected(log, acl.ProtectTree(a.journals[i].dir)) // a new one, whose parent may be shared
+	if job.Cases != nil {
+		c, err := a.openCases(i)
+		if err != nil {
+			return fmt.Errorf("job %s: %w", job.Name, err)
 		}
+		return c.once(ctx, anyway)
 	}
-	j := a.journals[i]
+
+	j, err := a.journalOf(i)
 	var state jobState
 	if err == nil {
 		state, err = j.job(a.now())
@@ -322,15 +359,21 @@ func (a *Agent) deliver(ctx context.Context, log *slog.Logger, job *Job, j *jour
 
 // send hands in what is written down, as often as it takes until the receipt is too.
 func (a *Agent) send(ctx context.Context, log *slog.Logger, j *journal, d *Delivery) error {
+	err := a.transmit(ctx, log, j, d)
+	if errors.Is(err, ErrRefused) {
+		log.Warn("the delivery is given up, and described anew if its folder is there", "submission", d.ID, "folder", d.Folder, "err", err)
+		return errors.Join(err, j.forget(d))
+	}
+	return err
+}
+
+// transmit is [Agent.send] for a caller that deals with a refusal itself.
+func (a *Agent) transmit(ctx context.Context, log *slog.Logger, j *journal, d *Delivery) error {
 	p, err := j.parcel(d)
 	if err != nil {
 		return err
 	}
 	receipt, err := a.centre.Send(ctx, p)
-	if errors.Is(err, ErrRefused) {
-		log.Warn("the delivery is given up, and described anew if its folder is there", "submission", d.ID, "folder", d.Folder, "err", err)
-		return errors.Join(err, j.forget(d))
-	}
 	if err != nil {
 		return err
 	}
@@ -374,7 +417,7 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 		return err
 	}
 	sameVerdict := w.Suspect == d.Suspect && w.Incomplete == d.Incomplete && w.Copied == d.Copied
-	if w.State == d.State && (w.State != registered || d.Certified && sameVerdict) {
+	if w.State == d.State && sameVerdict && (w.State != registered || d.Certified) {
 		return nil
 	}
 	if w.Suspect != "" && d.Suspect == "" {
@@ -384,11 +427,13 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 		return errors.New("the centre calls it registered and names no number")
 	}
 	d.State, d.Numbers, d.Reasons, d.Suspect = w.State, w.Numbers, w.Reasons, w.Suspect
-	d.Incomplete, d.Copied = w.Incomplete, w.Copied
+	d.Incomplete, d.Copied, d.ByProgram = w.Incomplete, w.Copied, w.ByProgram
 	switch w.State {
 	case returned, refused:
 		d.Certified = true // there will be none
-		log.Error("the centre turned a delivery down", "submission", d.ID, "folder", d.Folder, "state", w.State)
+		if !slices.ContainsFunc(w.Reasons, isSplitReason) {
+			log.Error("the centre turned a delivery down", "submission", d.ID, "folder", d.Folder, "state", w.State)
+		}
 	case registered:
 		if d.Certified {
 			break

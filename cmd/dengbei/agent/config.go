@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"dengbei/cmd/dengbei/internal/cases"
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/text/typed"
@@ -42,7 +43,7 @@ type Config struct {
 	Jobs []Job `yaml:"jobs"`
 }
 
-// Job is one thing that is handed in regularly: a watched folder, a database, or the result of an export command.
+// Job is one thing that is handed in regularly: a watched folder, a database, the result of an export command, or the cases of a system.
 type Job struct {
 	// Name is the job's name for ever: its journal lies under it. Letters, digits, - and _.
 	Name string `yaml:"name"`
@@ -59,6 +60,9 @@ type Job struct {
 	MySQL    *MySQL    `yaml:"mysql"`
 	// Export is a program of which each run makes the dump.
 	Export *Export `yaml:"export"`
+
+	// Cases is the port on which a system posts its cases.
+	Cases *cases.Config `yaml:"cases"`
 
 	// Series is the unit's series that the deliveries are versions of. Default: for dumps the job's name; for a watched folder none,
 	// because its folders are different records, and old versions may expire.
@@ -84,7 +88,7 @@ type Job struct {
 }
 
 func (j *Job) series() string {
-	if j.Series == "" && j.Folder == "" {
+	if j.Series == "" && j.Folder == "" && j.Cases == nil {
 		return j.Name
 	}
 	return j.Series
@@ -126,6 +130,9 @@ func Load(path string) (*Config, error) {
 		}
 		if j.Export != nil {
 			paths = append(paths, j.Export.paths()...)
+		}
+		if j.Cases != nil {
+			paths = append(paths, j.Cases.Paths()...)
 		}
 	}
 	for _, p := range paths {
@@ -249,13 +256,16 @@ func (j *Job) check(add func(text string, place ...any)) {
 		add(fmt.Sprintf("name %q: want letters, digits, - and _, at most 64", j.Name), "name")
 	}
 	sources := 0
-	for _, is := range []bool{j.Folder != "", j.Postgres != nil, j.MySQL != nil, j.Export != nil} {
+	for _, is := range []bool{j.Folder != "", j.Postgres != nil, j.MySQL != nil, j.Export != nil, j.Cases != nil} {
 		if is {
 			sources++
 		}
 	}
 	if sources != 1 {
-		add(fmt.Sprintf("job %q: give one of folder, postgres and mysql, or export", j.Name))
+		add(fmt.Sprintf("job %q: give one of folder, postgres and mysql, or export, or cases", j.Name))
+	}
+	if j.Cases != nil {
+		j.checkCases(add)
 	}
 	if j.Folder == "" && (j.Unchanged != 0 || j.Marker != "") {
 		add("unchanged and marker are for folders")
@@ -297,4 +307,12 @@ func (j *Job) check(add func(text string, place ...any)) {
 	if j.Series != "" && intake.CheckSeries(j.Series) != nil {
 		add(fmt.Sprintf("series %q: want letters, digits, - and _, at most 64", j.Series), "series")
 	}
+}
+
+func (j *Job) checkCases(add func(text string, place ...any)) {
+	if j.Every != 0 || j.Daily != "" || j.Series != "" || j.Columns != "" {
+		add("every, daily, series and columns are not for cases, which have a period")
+	}
+	j.Every, j.Daily = time.Minute, "" // how often it notes that it runs
+	j.Cases.Check(func(text, key string) { add(text, "cases", key) })
 }

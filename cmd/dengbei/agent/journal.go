@@ -22,6 +22,7 @@ import (
 //	    submission.json             the description, before anything was sent
 //	    receipt.json <number>.cert  what the centre gave for it
 //	spool/<run>/                  a dump until another centre has it, or a later one takes its place
+//	cases/                        see [cases.Store]
 type journal struct {
 	dir string
 	all []*Delivery // oldest first
@@ -65,9 +66,10 @@ type Delivery struct {
 	Suspect string   `json:"suspect,omitempty"` // as in [Word]
 	// Certified says that the certificates of all numbers lie beside this file, or that there will be none.
 	Certified bool `json:"certified"`
-	// Incomplete and Copied are as in [Word].
+	// Incomplete, Copied and ByProgram are as in [Word].
 	Incomplete bool `json:"incomplete,omitempty"`
 	Copied     bool `json:"copied,omitempty"`
+	ByProgram  bool `json:"by_program,omitempty"`
 
 	asked time.Time // when this process last asked the centre about it
 }
@@ -164,6 +166,16 @@ func (j *journal) begin(d *Delivery, p *Parcel) error {
 }
 
 func (j *journal) set(d *Delivery) error { return writeJSON(j.path(d.ID, deliveryFile), d) }
+
+// find returns a delivery by its ID, or nil.
+func (j *journal) find(id string) *Delivery {
+	for _, d := range slices.Backward(j.all) {
+		if d.ID == id {
+			return d
+		}
+	}
+	return nil
+}
 
 // parcel returns what was written down of a delivery.
 func (j *journal) parcel(d *Delivery) (*Parcel, error) {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"dengbei/cmd/dengbei/internal/cases"
 	"dengbei/node/status/cadence"
 )
 
@@ -26,6 +27,8 @@ type Status struct {
 	Newest  time.Time `json:"newest,omitzero"`
 	// Returned lists what the centre has returned or refused and that was not replaced since, with its reasons.
 	Returned []Delivery `json:"returned"`
+	// Cases is set for a job that takes them, in the place of Returned.
+	Cases *cases.Counts `json:"cases,omitempty"`
 }
 
 // Statuses reads how every job stands. It needs no running agent, and disturbs none.
@@ -74,7 +77,7 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 			}
 		}
 		for _, d := range j.all {
-			if last[subject(d)] == d && (d.State == returned || d.State == refused) {
+			if job.Cases == nil && last[subject(d)] == d && (d.State == returned || d.State == refused) {
 				s.Returned = append(s.Returned, *d)
 			}
 		}
@@ -83,6 +86,13 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 		usual := job.cadence(j.all)
 		s.Overdue, s.Newest = usual.Overdue(now), usual.Last
 		s.OK = !s.Missed && !s.Overdue && s.Trouble == "" && len(s.Returned) == 0 && s.Suspect == ""
+		if job.Cases != nil {
+			n, err := cases.Count(filepath.Join(j.dir, casesName), job.Cases.Callback != "", now.Add(-job.Cases.Period-c.AlarmAfter))
+			if err != nil {
+				return nil, fmt.Errorf("job %s: %w", job.Name, err)
+			}
+			s.Cases, s.OK = &n, s.OK && len(n.Returned)+n.Failing+n.Overdue == 0
+		}
 		out = append(out, s)
 	}
 	return out, nil

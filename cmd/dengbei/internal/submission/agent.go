@@ -1,6 +1,7 @@
 package submission
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
+	"dengbei/registry"
 	reader "dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
@@ -55,6 +57,14 @@ func agentCheckCommand(a *cli.App) *cobra.Command {
 			c, err := agentConfig(args[0])
 			if err != nil {
 				return err
+			}
+			for _, job := range c.Jobs {
+				if job.Cases == nil {
+					continue
+				}
+				if _, err := job.Cases.ReadKeys(); err != nil {
+					return term.Falsef("job %s: %w", job.Name, err)
+				}
 			}
 			warnIfWritable(a, trustedFiles(args[0], c.Jobs)...)
 			v := struct {
@@ -117,6 +127,14 @@ func jobText(w io.Writer, s agent.Status) {
 		fmt.Fprintf(w, "\tlast run %s, next due %s\n", term.Instant(s.Done.UnixMilli()), term.Instant(s.Next.UnixMilli()))
 	}
 	fmt.Fprintf(w, "\t%d received, %d with certificates, %d without a receipt yet\n", s.Received, s.Certified, s.Unsent)
+	if n := s.Cases; n != nil {
+		fmt.Fprintf(w, "\tcases: %d wait, %d of them overdue; %d are registered, %d of them without a copy elsewhere\n",
+			n.Waiting, n.Overdue, n.Registered, n.Unsafe)
+		for _, id := range n.Returned {
+			fmt.Fprintf(w, "\tcase %s was returned, and waits for its correction\n", term.Safe(id))
+		}
+		fmt.Fprintf(w, "\toutcomes: the callback has yet to take %d, and keeps failing for %d\n", n.Undelivered, n.Failing)
+	}
 	if s.Overdue {
 		fmt.Fprintf(w, "\tfolders came regularly until %s, and none since: check the export\n", term.Instant(s.Newest.UnixMilli()))
 	}
@@ -269,6 +287,9 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 	if r.Job.Export != nil {
 		d.Form = reader.FormFolder // an exported table is no catalogue
 	}
+	if r.Job.Cases != nil {
+		d.Form, d.Titles, d.CaseID, d.Agencies = reader.FormCases, []string{r.Title}, r.Case, r.Agencies
+	}
 	if r.Series != "" {
 		d.Series = c.series(ctx, r.Series)
 	}
@@ -319,8 +340,16 @@ func (c *agentCentre) Send(ctx context.Context, p *agent.Parcel) ([]byte, error)
 	return agentReceipt(r, err)
 }
 
+// faultyError matches [agent.ErrFaulty], and keeps the text of its cause.
+type faultyError struct{ error }
+
+func (e faultyError) Unwrap() []error { return []error{e.error, agent.ErrFaulty} }
+
 // agentReceipt turns what came of a delivery into what the agent wants to know.
 func agentReceipt(r *nodepb.SubmitReply, err error) ([]byte, error) {
+	if upload.IsRefusedInput(err) || errors.Is(err, registry.ErrCancelled) || errors.Is(err, registry.ErrOtherRegistrant) {
+		err = faultyError{err}
+	}
 	if upload.IsRefusedInput(err) || cli.IsRefusedByNode(err) || errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w: %w", agent.ErrRefused, err)
 	}
@@ -333,13 +362,17 @@ func agentReceipt(r *nodepb.SubmitReply, err error) ([]byte, error) {
 // Show implements [agent.Centre].
 func (c *agentCentre) Show(ctx context.Context, id string) (agent.Word, error) {
 	s, err := c.client.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
+	if errors.Is(err, rpc.ErrNotFound) {
+		return agent.Word{}, fmt.Errorf("%w: %w", agent.ErrUnknown, err)
+	}
 	var version *nodepb.Record
 	if s.GetSeries() != "" && len(s.GetNumbers()) > 0 {
 		version, err = c.client.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: s.GetNumbers()[0]})
 	}
 	return agent.Word{
 		State: strings.ToLower(s.GetState()), Numbers: s.GetNumbers(), Reasons: s.GetReasons(),
-		Suspect: version.GetSuspect(), Incomplete: len(version.GetCaveats()) > 0, Copied: s.GetOriginalsMayGo(),
+		Suspect: cmp.Or(version.GetSuspect(), s.GetSuspect()), Incomplete: len(version.GetCaveats()) > 0, Copied: s.GetOriginalsMayGo(),
+		ByProgram: s.GetDecidedBy() == "system" || s.GetDecidedBy() == "registry",
 	}, err
 }
 

@@ -39,7 +39,7 @@ that are due run; with --once, every job. The exit status is then 1 if one is no
 			case due:
 				run = (*agent.Agent).Due
 			case !once:
-				return serveAgent(ctx, a, file, func() {})
+				return ServeAgent(ctx, a, file, func([]string) {})
 			}
 			return withAgent(ctx, a, file, func(ag *agent.Agent, _ *slog.Logger) error {
 				if err := run(ag, ctx); err != nil && ctx.Err() == nil {
@@ -55,11 +55,16 @@ that are due run; with --once, every job. The exit status is then 1 if one is no
 	return cmd
 }
 
-// serveAgent runs the agent until ctx ends. It calls ready once the agent has started.
-func serveAgent(ctx context.Context, a *cli.App, file string, ready func()) error {
+// ServeAgent runs the agent until ctx ends. It calls ready once the agent has started, with the URLs at which it takes cases.
+func ServeAgent(ctx context.Context, a *cli.App, file string, ready func(urls []string)) error {
 	return withAgent(ctx, a, file, func(ag *agent.Agent, log *slog.Logger) error {
-		log.Info("the agent has started")
-		ready()
+		urls, err := ag.Listen()
+		if err != nil {
+			log.Error("the agent cannot start", "err", err)
+			return err
+		}
+		log.Info("the agent has started", "urls", urls)
+		ready(urls)
 		ag.Run(ctx)
 		log.Info("the agent has stopped")
 		return nil
@@ -86,7 +91,7 @@ func withAgent(ctx context.Context, a *cli.App, file string, work func(*agent.Ag
 	}
 	defer ag.Close()
 	for _, warning := range writableByOthers(trustedFiles(file, c.Jobs)...) {
-		log.Warn("others can make the agent run commands", "why", inLanguage(a, warning))
+		log.Warn("others can make the agent run commands", "why", help.InLanguage(a, warning))
 	}
 	if centre.client, err = rpc.Dial(ctx, rpc.Target{Address: c.Node, CredentialDir: c.Credential}); err != nil {
 		log.Error("the agent cannot start", "err", err)
@@ -116,13 +121,6 @@ func writableByOthers(files ...string) (warnings []*message.Message) {
 
 func warnIfWritable(a *cli.App, files ...string) {
 	for _, warning := range writableByOthers(files...) {
-		a.Note("%s", term.Safe(inLanguage(a, warning)))
+		a.Note("%s", term.Safe(help.InLanguage(a, warning)))
 	}
-}
-
-func inLanguage(a *cli.App, m *message.Message) string {
-	if text, complete := (message.Translator{}).Detail(m); complete && help.Chinese(a.Env) {
-		return text
-	}
-	return m.Text
 }

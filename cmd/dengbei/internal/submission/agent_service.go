@@ -13,6 +13,7 @@ import (
 
 	"dengbei/cmd/dengbei/agent"
 	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/help"
 	"dengbei/cmd/dengbei/internal/winservice"
 	"dengbei/node/status/message"
 )
@@ -27,13 +28,15 @@ func agentServiceCommand(a *cli.App) *cobra.Command {
 			v := struct {
 				Service string `json:"service"`
 			}{winservice.Name}
-			return a.Print(v, func(w io.Writer) { fmt.Fprintln(w, inLanguage(a, done)) })
+			return a.Print(v, func(w io.Writer) { fmt.Fprintln(w, help.InLanguage(a, done)) })
 		}}
 	}
 	install := step("install --config FILE", "install the service, which starts with Windows and runs as SYSTEM", message.New("agent.installed"),
 		func(ctx context.Context) error { return installAgent(ctx, a, file) })
 	run := &cobra.Command{Use: "run --config FILE", Short: "be the service; only Windows itself runs this", RunE: func(*cobra.Command, []string) error {
-		return winservice.Run(func(ctx context.Context, ready func()) error { return serveAgent(ctx, a, file, ready) })
+		return winservice.Run(func(ctx context.Context, ready func()) error {
+			return ServeAgent(ctx, a, file, func([]string) { ready() })
+		})
 	}}
 	for _, cmd := range []*cobra.Command{install, run} {
 		cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of the agent (required)")
