@@ -141,7 +141,10 @@ func reviewDecideCommand(a *cli.App, verb, short string, approve bool) *cobra.Co
 		if err != nil {
 			return err
 		}
-		return showReviews(a, r)
+		if err := showReviews(a, r); err != nil || !strings.EqualFold(r.GetState(), "failed") {
+			return err
+		}
+		return term.Falsef("it is approved, but could not be done")
 	})
 }
 
