@@ -109,3 +109,11 @@ func sentence(err error, prefix string) string {
 	}
 	return ""
 }
+
+// InLanguage returns the text of a message in the user's language.
+func InLanguage(a *cli.App, m *message.Message) string {
+	if text, complete := (message.Translator{}).Detail(m); complete && Chinese(a.Env) {
+		return text
+	}
+	return m.Text
+}

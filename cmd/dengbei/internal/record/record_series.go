@@ -14,17 +14,18 @@ import (
 )
 
 type seriesVersionView struct {
-	Registrant   string `json:"registrant"`
-	Series       string `json:"series"`
-	Version      uint64 `json:"version"`
-	Number       string `json:"number"`
-	State        string `json:"state"`
-	Title        string `json:"title,omitempty"`
-	Bytes        uint64 `json:"bytes"`
-	ReceivedAt   int64  `json:"received_at_millis"`
-	RegisteredAt int64  `json:"registered_at_millis"`
-	Suspect      string `json:"suspect,omitempty"`
-	Provisional  bool   `json:"provisional,omitempty"`
+	Registrant   string  `json:"registrant"`
+	Series       string  `json:"series"`
+	Version      uint64  `json:"version"`
+	Number       string  `json:"number"`
+	State        string  `json:"state"`
+	Title        string  `json:"title,omitempty"`
+	Bytes        uint64  `json:"bytes"`
+	ReceivedAt   int64   `json:"received_at_millis"`
+	RegisteredAt int64   `json:"registered_at_millis"`
+	Suspect      string  `json:"suspect,omitempty"`
+	NewPercent   *uint32 `json:"new_percent,omitempty"` // of its rows, since the last good version
+	Provisional  bool    `json:"provisional,omitempty"`
 }
 
 func recordSeriesCommand(a *cli.App) *cobra.Command {
@@ -34,7 +35,7 @@ func recordSeriesCommand(a *cli.App) *cobra.Command {
 		Short: "list series (数据系列), or the versions of one",
 		Long: `Without NAME, list the series with the newest version of each. With NAME, list the registered versions of that series, newest first.
 A unit sees its own series; an officer names the unit of a series with --registrant. Each version is a record, which "record show" and
-"restore" take by its number.`,
+"restore" take by its number. NEW estimates how many of its rows the last good version before it lacks.`,
 		Args: cobra.MaximumNArgs(1),
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		var all []*nodepb.Record
@@ -78,16 +79,20 @@ func printVersions(a *cli.App, all []*nodepb.Record) error {
 	for _, x := range all {
 		r := x.GetRecord()
 		v.Versions = append(v.Versions, seriesVersionView{r.GetRegistrant(), r.GetSeries(), r.GetVersion(), r.GetNumber(), x.GetState(), x.GetTitle(),
-			x.GetSizeBytes(), r.GetReceivedAtMillis(), r.GetRegisteredAtMillis(), x.GetSuspect(), x.GetProvisional()})
+			x.GetSizeBytes(), r.GetReceivedAtMillis(), r.GetRegisteredAtMillis(), x.GetSuspect(), x.NewPercent, x.GetProvisional()})
 	}
 	return a.Print(v, func(w io.Writer) {
-		fmt.Fprintln(w, "REGISTRANT\tSERIES\tVERSION\tNUMBER\tSTATE\tSIZE\tRECEIVED\tTITLE")
+		fmt.Fprintln(w, "REGISTRANT\tSERIES\tVERSION\tNUMBER\tSTATE\tSIZE\tNEW\tRECEIVED\tTITLE")
 		for _, x := range v.Versions {
 			if x.Suspect != "" {
 				x.State += ", suspect: " + term.Safe(x.Suspect)
 			}
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", term.Safe(x.Registrant), term.Safe(x.Series), x.Version, cli.MarkNumber(x.Number, x.Provisional), x.State,
-				term.ByteCount(x.Bytes), term.Instant(x.ReceivedAt), term.Safe(x.Title))
+			change := "-"
+			if x.NewPercent != nil {
+				change = fmt.Sprintf("%d%%", *x.NewPercent)
+			}
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", term.Safe(x.Registrant), term.Safe(x.Series), x.Version, cli.MarkNumber(x.Number, x.Provisional), x.State,
+				term.ByteCount(x.Bytes), change, term.Instant(x.ReceivedAt), term.Safe(x.Title))
 		}
 	})
 }

@@ -65,6 +65,7 @@ type restoreOptions struct {
 
 func restoreCommand(a *cli.App) *cobra.Command {
 	var s selectionFlags
+	var day seriesDay
 	var r restoreOptions
 	var dry bool
 	cmd := a.WithTargetFlags(&cobra.Command{
@@ -95,9 +96,9 @@ also compared with its certificate here. With --drill (演练) all of this is do
 				return term.Usage(message.New("usage.restore_target"))
 			}
 			r.req.Selection = s.of(args)
-			if r.req.GetUse() == "" || !use.Empty(r.req.GetSelection()) {
-				if err := use.CheckSelection(r.req.GetSelection()); err != nil {
-					return term.Usagef("%v", err)
+			if r.req.GetUse() == "" || !use.Empty(r.req.GetSelection()) || day.isGiven() {
+				if err := day.check(r.req.GetSelection()); err != nil {
+					return err
 				}
 			}
 			if r.req.GetCatalogue() {
@@ -123,6 +124,9 @@ also compared with its certificate here. With --drill (演练) all of this is do
 			r.req.Payload = r.layout != string(recipient.Records) && !r.req.GetCatalogue()
 			defer debug.SetGCPercent(debug.SetGCPercent(400)) // every message is garbage, and little else is on the heap
 			return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
+				if err := day.fill(cmd.Context(), a, c, r.req.GetSelection(), 1); err != nil {
+					return err
+				}
 				if dry {
 					return planRestore(cmd.Context(), a, c, &r.req)
 				}
@@ -131,6 +135,7 @@ also compared with its certificate here. With --drill (演练) all of this is do
 		},
 	})
 	s.add(cmd)
+	day.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&r.req.Use, "use", "", "`ID` of the approved request for use")
 	f.StringVar(&r.target, "target", "", "`DIR` to make")

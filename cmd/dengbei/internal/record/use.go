@@ -178,6 +178,7 @@ func showUse(a *cli.App, u *nodepb.Use) error {
 
 func useRequestCommand(a *cli.App) *cobra.Command {
 	var s selectionFlags
+	var day seriesDay
 	r := &nodepb.UseRequest{}
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "request [NUMBER… | ITEM…] --purpose TEXT",
@@ -189,18 +190,23 @@ asked, for whom and why is sealed to the centre and those above it.
 An officer asks in somebody's place, such as a court's, and names with --basis what permits it: the unit's application on paper, or the clause of
 its agreement. Another officer has to approve that.
 
-A request may name items by their IDs instead ("dengbei item list"); "dengbei item get" then gets them.`,
+A request may name items by their IDs instead ("dengbei item list"); "dengbei item get" then gets them.
+
+With --series and --on it names the version that the centre had at the end of that day, and seven on each side of it. The officers are notified.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.Selection = s.of(args)
-			if err := use.CheckSelection(r.GetSelection()); err != nil {
-				return term.Usagef("%v", err)
+			if err := day.check(r.GetSelection()); err != nil {
+				return err
 			}
 			if strings.TrimSpace(r.GetPurpose()) == "" {
 				return term.Usage(message.New("usage.purpose"))
 			}
 			r.Id = use.NewID(time.Now())
 			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
+				if err := day.fill(cmd.Context(), a, c, r.GetSelection(), 2*use.Neighbours+1); err != nil {
+					return err
+				}
 				if c.Subject.Has(identity.Registrant) {
 					if err := signUse(a, c, r); err != nil {
 						return err
@@ -218,6 +224,7 @@ A request may name items by their IDs instead ("dengbei item list"); "dengbei it
 		},
 	})
 	s.add(cmd)
+	day.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&r.Purpose, "purpose", "", "to what end the records are restored (required); sealed")
 	f.StringVar(&r.Recipient, "recipient", "", "`WHOM` they are for, if not the unit itself; sealed")
@@ -254,7 +261,7 @@ func useApproveCommand(a *cli.App) *cobra.Command {
 		Use:   "approve ID",
 		Short: "approve a request for use",
 		Long: `Approve a request of somebody else, as a custodian of the archive; a registrar approves a custodian's (--as registrar). The approval is good
-for one restore, or one for each item, within 30 days, unless you say otherwise: a unit that gets its records back regularly can have
+for one restore, or one for each item or version of a series, within 30 days, unless you say otherwise: a unit that gets its records back regularly can have
 one for a year and many restores.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -264,7 +271,7 @@ one for a year and many restores.`,
 	})
 	f := cmd.Flags()
 	f.Uint32Var(&req.Days, "days", 30, "`DAYS` for which it is good")
-	f.Uint32Var(&req.Restores, "restores", 1, "`NUMBER` of restores for which it is good")
+	f.Uint32Var(&req.Restores, "restores", 0, "`NUMBER` of restores for which it is good (default: one, or one for each item or version)")
 	f.StringVar(&req.Reason, "note", "", "`TEXT` that is kept with it; sealed")
 	return cmd
 }
