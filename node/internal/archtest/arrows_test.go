@@ -179,8 +179,8 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "node/status/cadence", "registry/inspection/delivery", "registry/intake", "registry/text/typed"}, // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/intake", "registry/text/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                                                    // works without any node
+		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/internal/cases", "registry/item", "cmd/dengbei/term", "node/durable", "node/status/cadence", "registry/inspection/delivery", "registry/intake", "registry/text/typed"}, // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/intake", "registry/text/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                                                                                                   // works without any node
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/text/typed", "registry/text/locale", "chunkstore/digest", "node/durable", "registry/inspection/delivery", "registry/papers/form", "registry/inspection/fournature", "registry/intake", "registry/inspection/reading", "registry/inspection/transfer"},
 		"cmd/dengbei/clerk":   {"registry/text/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/inspection/delivery", "registry/papers/form"},
@@ -204,8 +204,9 @@ func arrows() map[string][]string {
 		"cmd/dengbei/internal/help": {
 			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/durable", "node/officer/review", "node/rpc", "registry/certificatepdf", "registry/text/locale",
 		},
+		"cmd/dengbei/internal/cases": {"node/durable", "registry/inspection/delivery", "registry/intake", "registry/text/typed"}, // it knows no centre
 		"cmd/dengbei/internal/submission": {
-			"cmd/dengbei/internal/acl", "cmd/dengbei/internal/help", "cmd/dengbei/internal/winservice",
+			"cmd/dengbei/internal/acl", "cmd/dengbei/internal/cases", "cmd/dengbei/internal/help", "cmd/dengbei/internal/winservice",
 			"cmd/dengbei/agent", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node/config",
 			"node/client/handover", "node/nodepb", "node/rpc", "registry", "registry/...", "node/durable",
 		},
@@ -214,7 +215,7 @@ func arrows() map[string][]string {
 			"node/nodepb", "node/rpc", "node/client/sheet", "registry", "registry/...", "node/durable",
 		},
 		"cmd/dengbei/internal/record": {
-			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload",
+			"cmd/dengbei/internal/help", "chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload",
 			"cmd/dengbei/term", "node/client/coverage", "node/identity", "node/nodepb", "node/recipient", "node/rpc", "node/client/sheet", "node/use",
 			"node/client/handover", "registry", "registry/...", "node/durable",
 		},

@@ -340,6 +340,9 @@ func (d *demo) serve(ctx context.Context) error {
 	d.more("%s submit FOLDER --node %s --credential %s --wait offsite", d.exe, unit.centre.config.Peer.Listen, unit.dir)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
+		if err := d.serveAgent(ctx, g, unit); err != nil {
+			return err
+		}
 		if err := d.serveConsoles(ctx, g, unit); err != nil {
 			return err
 		}
