@@ -23,7 +23,7 @@ const (
 // guideMenu has the pages that every page links to, in order.
 var guideMenu = []string{
 	"README", "install", "set-up", "import", "receive", "find", "verify", "copies", "dispose", "alarms", "recover", "leave", "move", "upgrade",
-	"pilot", "region", "glossary",
+	"pilot", "region", "lost-database", "glossary",
 }
 
 var guideLayout = template.Must(template.New("").Parse(`<!doctype html>
