@@ -219,3 +219,20 @@ func TestMail(t *testing.T) {
 		l.Close()
 	}
 }
+
+func TestARequestForDataWaitsForNothing(t *testing.T) {
+	dir := t.TempDir()
+	rule := config.Rule{Name: "duty", File: filepath.Join(dir, "out"), QuietHours: "22-7"}
+	n := open(dir, config.SMTP{}, rule)
+
+	var requests []alarm.Alarm
+	for i, office := range []string{"pensions", "land"} {
+		requests = append(requests, incident(alarm.DataRequest, office))
+		n.Round(t.Context(), Facts{At: at(3, 5*i), Alarms: requests})
+
+		text, err := os.ReadFile(rule.File)
+		if sent := bytes.Count(text, []byte(`"data-request"`)); err != nil || sent != len(requests) {
+			t.Errorf("%d messages, %v; want %d, at night and within one hour", sent, err, len(requests))
+		}
+	}
+}
