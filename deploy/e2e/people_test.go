@@ -117,6 +117,10 @@ func duties(t *testing.T, n *network.Network) {
 	byTwo(t, n, city, "account suspend deputy")
 	refused(province, "network members --credential "+dir, "REVOKED")
 
+	overtaken := regexp.MustCompile(`review approve \w+ --as \w+`).FindString(refused(city, "account limit deputy --none", "(REVIEW)"))
+	byTwo(t, n, city, "account close deputy")
+	refused(city, overtaken, "could not be done")
+
 	token := n.Path("token")
 	refused(city, "account token watch --method Network/Invite --from 127.0.0.0/8 --out "+token, "DENIED")
 	byTwo(t, n, city, "account token watch --method Network/Due --from 127.0.0.0/8 --out "+token)
