@@ -137,10 +137,10 @@ func (w *walk) grow(first *started) []*started {
 		c.host, c.ip, c.site, c.listen = host, ip, "https://"+ip+":7443", "0.0.0.0:7443"
 		w.run(c)
 		invitation := w.invite(first, "members/invite", "[name=division_code]", c.code, "[name=division_name]", c.name, "[name=parent]", "420000")
-		if closed := map[int]string{0: "ip saddr 192.0.2.10 tcp dport 7400", 2: "th dport 7401"}[i]; closed != "" {
+		if closed := map[int]string{1: "ip saddr 192.0.2.11 tcp dport 7400", 2: "th dport 7401"}[i]; closed != "" {
 			must(w.t, host.Run(block(closed)))
 		}
-		if w.join(c, "join", invitation); i == 0 {
+		if w.join(c, "join", invitation); i == 1 {
 			w.b.sees("其他中心连不上本服务器的 " + ip + ":7400").look("setup-unreachable")
 			must(w.t, host.Run("nft flush ruleset"))
 			w.b.fill("[name=invitation]", invitation).click(".main")
