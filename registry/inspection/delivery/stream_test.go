@@ -3,6 +3,7 @@ package delivery
 import (
 	"compress/gzip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -121,5 +122,13 @@ func TestStreamInTheCustomFormat(t *testing.T) {
 	}
 	if faultsOf(string(whole[:len(whole)-50])+string(whole)) == "" {
 		t.Error("a whole dump hides a truncated one before it")
+	}
+
+	for n := 1; n <= 4; n++ { // the last bytes end the list of large objects, and those before them its last block
+		overwritten := slices.Clone(whole)
+		overwritten[len(whole)-5-n] = 0xff
+		if faultsOf(string(overwritten)) == "" {
+			t.Errorf("a size with byte %d overwritten is taken for the end of its block", 4-n)
+		}
 	}
 }

@@ -39,7 +39,7 @@ func startsCustom(in *bufio.Reader) bool {
 }
 
 // readCustom reads one dump. It returns [io.ErrUnexpectedEOF] if a block is missing or incomplete.
-func readCustom(in *bufio.Reader) error { return walkCustom(in, (*customReader).skipChunks) }
+func readCustom(in *bufio.Reader) error { return walkCustom(in, (*customReader).skipBlock) }
 
 // walkCustom is [readCustom] with a reader of the chunks of each block.
 func walkCustom(in *bufio.Reader, readChunks func(*customReader)) error {
@@ -142,6 +142,19 @@ func (r *customReader) number() int32 {
 		return 0
 	}
 	return int32(binary.LittleEndian.Uint32(b[1:])) * (1 - 2*int32(b[0]))
+}
+
+// chunkBytes reads the size of a block's next chunk. Only 0 ends a block.
+func (r *customReader) chunkBytes() int32 {
+	n := r.number()
+	r.require(n >= 0)
+	return max(n, 0)
+}
+
+func (r *customReader) skipBlock() {
+	for n := r.chunkBytes(); n > 0; n = r.chunkBytes() {
+		r.skip(n)
+	}
 }
 
 // skipChunks skips strings up to an empty or absent one.

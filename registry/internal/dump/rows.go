@@ -15,10 +15,11 @@ func IsCustom(file io.ReaderAt) bool {
 	return startsCustom(bufio.NewReaderSize(io.NewSectionReader(file, 0, int64(len(customMagic))), len(customMagic)))
 }
 
-// EachBlock gives visit the rows of each table, and each large object, in such a dump, without their compression.
+// EachBlock gives visit the rows of each table, and each large object, in such a dump, without their compression. Whatever follows
+// the last block comes last.
 func EachBlock(dump io.Reader, visit func(io.Reader) error) error {
-	content := bufio.NewReader(nil)
-	return walkCustom(bufio.NewReader(dump), func(r *customReader) {
+	in, content := bufio.NewReader(dump), bufio.NewReader(nil)
+	err := walkCustom(in, func(r *customReader) {
 		block := &chunkReader{r: r}
 		content.Reset(block)
 		err := visitPlain(content, r.isCompressed, visit)
@@ -26,6 +27,10 @@ func EachBlock(dump io.Reader, visit func(io.Reader) error) error {
 			r.err = err
 		}
 	})
+	if err != nil {
+		return err
+	}
+	return visit(in)
 }
 
 func visitPlain(block *bufio.Reader, isCompressed bool, visit func(io.Reader) error) error {
@@ -60,7 +65,7 @@ type chunkReader struct {
 
 func (c *chunkReader) Read(p []byte) (n int, _ error) {
 	if c.left == 0 && !c.isEnded {
-		c.left = max(c.r.number(), 0)
+		c.left = c.r.chunkBytes()
 		c.isEnded = c.left == 0
 	}
 	if c.isEnded || c.r.err != nil { // which its reader reports
