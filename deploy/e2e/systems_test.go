@@ -376,14 +376,26 @@ func (o *office) splitOff(t *testing.T) {
 
 	o.store(t, "B-2", "@a.txt", "二")
 	o.outcome(t, "B-2", 2, "registered")
+
+	for _, id := range []string{"7", "2"} {
+		o.store(t, id, "@a.txt", "第"+id, "meta.办结时间", "2020-01-01")
+	}
+	o.officer(t, "record", "refuse", o.undecided(t, 1)[0].GetId(), "--reason", "办件 7 不予受理，其余办件2个工作日内重报")
+	o.outcome(t, "7", 1, "refused")
+	o.outcome(t, "2", 1, "returned")
+	o.store(t, "2", "@a.txt", "第2", "meta.办结时间", "2020-01-01")
+	o.officer(t, "record", "accept", o.undecided(t, 1)[0].GetId())
+	o.outcome(t, "2", 2, "registered")
 }
 
-// endCases has officers cancel one record, and purge a case out of another before it is safe.
+// endCases has officers cancel one record, purge another, and purge a case out of a third before it is safe.
 func (o *office) endCases(t *testing.T) {
 	o.store(t, "E-1", "@a.txt", "留下")
 	o.store(t, "E-2", "@隐秘的名字.txt", "清除")
 	o.store(t, "E-3", "@a.txt", "注销", "secrecy", "XZ")
+	o.store(t, "E-4", "@隐秘的名字.txt", "全部清除", "agency", o.centre.Registrant.ID) // a joint case has its own record
 	purged, cancelled := o.outcome(t, "E-2", 1, "registered").Item, o.outcome(t, "E-3", 1, "registered").Number
+	purgedWhole := o.outcome(t, "E-4", 1, "registered").Number
 
 	deputy := o.Path("deputy")
 	o.centre.AddOfficer(t, "deputy", identity.Registrar, deputy)
@@ -394,17 +406,22 @@ func (o *office) endCases(t *testing.T) {
 	}
 	o.officer(t, "record", "cancel", cancelled, "--reason", "误登记")
 	must(t, approve("record", "approve-cancellation", cancelled)(t.Context()))
-	o.officer(t, "record", "purge", purged, "--reason", "保密局通知")
-	network.Until(t, time.Minute, "the purge is approved", approve("record", "approve-purge", purged))
+	for _, id := range []string{purged, purgedWhole} {
+		o.officer(t, "record", "purge", id, "--reason", "保密局通知")
+		network.Until(t, time.Minute, "the purge is approved", approve("record", "approve-purge", id))
+	}
 
 	splitEscrow(t, o.Network, o.centre)
 	network.Until(t, time.Minute, "the agent has followed", func(ctx context.Context) error {
 		o.killAgent() // a start asks at once
 		o.startAgent(t)
 		_, gone, _ := o.ask(ctx, http.MethodGet, "/v1/cases?id=E-2", "", nil)
+		_, alone, _ := o.ask(ctx, http.MethodGet, "/v1/cases?id=E-4", "", nil)
 		time.Sleep(time.Second)
-		if _, kept, err := o.ask(ctx, http.MethodGet, "/v1/cases?id=E-1", "", nil); err != nil || !kept.Safe || gone.State != "ended" {
-			return fmt.Errorf("the neighbour is safe: %t; the purged case is %s; %v", kept.Safe, gone.State, err)
+
+		haveEnded := gone.State == "ended" && alone.State == "ended"
+		if _, kept, err := o.ask(ctx, http.MethodGet, "/v1/cases?id=E-1", "", nil); err != nil || !kept.Safe || !haveEnded {
+			return fmt.Errorf("the neighbour is safe: %t; the purged cases are %s and %s; %v", kept.Safe, gone.State, alone.State, err)
 		}
 		return nil
 	})

@@ -227,22 +227,27 @@ func (c *caseJob) regroup(b cases.Batch, d *Delivery) error {
 		corrects = ""
 	}
 
-	reasonsFor := func(x *cases.Case) []string {
-		return slices.DeleteFunc(slices.Clone(d.Reasons), func(reason string) bool { return !x.IsNamedIn(reason) })
+	reasonsFor := func(x *cases.Case, least cases.Mention) []string {
+		return slices.DeleteFunc(slices.Clone(d.Reasons), func(reason string) bool { return x.MentionIn(reason) < least })
 	}
-	namesSome := slices.ContainsFunc(all, func(x *cases.Case) bool { return len(reasonsFor(x)) > 0 })
+	mentionsSome := func(least cases.Mention) bool {
+		return slices.ContainsFunc(all, func(x *cases.Case) bool { return len(reasonsFor(x, least)) > 0 })
+	}
+	namesSome, mayNameSome := mentionsSome(cases.Named), mentionsSome(cases.MaybeNamed)
 	isSplit := d.ByProgram && slices.ContainsFunc(d.Reasons, isSplitReason)
 
 	return c.store.Dissolve(b, all, corrects, func(x *cases.Case) cases.Verdict {
-		switch own := reasonsFor(x); {
+		switch own := reasonsFor(x, cases.Named); {
 		case isSplit:
 			return cases.Verdict{State: cases.Stored, Party: partyOf(x, d.Reasons)}
 		case d.ByProgram && d.State == returned: // as after damage at the centre, or when the unit has a new key
 			return cases.Verdict{State: cases.Stored, Counts: true, Reasons: d.Reasons}
-		case !namesSome || len(all) == 1:
+		case !mayNameSome || len(all) == 1:
 			return cases.Verdict{State: cases.State(d.State), Reasons: d.Reasons}
 		case len(own) > 0:
 			return cases.Verdict{State: cases.State(d.State), Reasons: own}
+		case !namesSome || len(reasonsFor(x, cases.MaybeNamed)) > 0: // a guess neither deletes a case nor sends it again
+			return cases.Verdict{State: cases.Returned, Damaged: true, Reasons: slices.Concat(d.Reasons, inBothLanguages(message.New("case.maybe_meant")))}
 		}
 		return cases.Verdict{State: cases.Stored}
 	})

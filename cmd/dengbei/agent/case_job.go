@@ -19,7 +19,7 @@ type CaseCentre interface {
 	CheckCase(ctx context.Context, folder string, job *Job) ([]intake.File, []cases.Fault, error)
 	// Chain returns the numbers of a record's first and last amendment, which may be itself. Both are "" if it was cancelled.
 	Chain(ctx context.Context, number string) (first, last string, _ error)
-	// Ended returns the numbers of the unit's records that were cancelled or purged.
+	// Ended returns the numbers of the unit's records that were cancelled, purged or disposed of.
 	Ended(ctx context.Context) ([]string, error)
 	// Standing returns that of an item in such a record.
 	Standing(ctx context.Context, item string) (Standing, error)

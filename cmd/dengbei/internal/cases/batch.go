@@ -216,7 +216,7 @@ type Verdict struct {
 	Reasons []string
 	Party   string // with Stored: which of the batch's cases go together
 	Counts  bool   // with Stored: the same may happen again, so the case is returned after some tries
-	Damaged bool   // with Returned: its files are lost, so the same is a new version
+	Damaged bool   // with Returned: the same again is a new version, as when its files are lost
 }
 
 // Dissolve ends a batch that is not registered. returned is the ID of its submission, if the centre has returned that.

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
@@ -120,24 +119,4 @@ func ContentOf(files []intake.File) map[string]string {
 		contents[folder] = hex.EncodeToString(sum[:])
 	}
 	return contents
-}
-
-// IsNamedIn reports whether a reason names the case, and not only one whose ID has this one's in it. An ID that could be a page, a day or
-// a word counts only after 办件.
-func (c *Case) IsNamedIn(reason string) bool {
-	isPartOfID := func(r rune) bool {
-		return r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-')
-	}
-	isCode := len(c.ID) > len("A4") && strings.ContainsFunc(c.ID, unicode.IsLetter) && strings.ContainsFunc(c.ID, unicode.IsDigit)
-	isDistinct := isCode || utf8.RuneCountInString(c.ID) > len(time.DateOnly)
-
-	parts := strings.Split(reason, c.ID)
-	for i := 1; i < len(parts); i++ {
-		before, after := parts[i-1], parts[i]
-		isWhole := strings.TrimRightFunc(before, isPartOfID) == before && strings.TrimLeftFunc(after, isPartOfID) == after
-		if isWhole && (isDistinct || strings.HasSuffix(strings.TrimRight(before, " ：:"), "办件")) {
-			return true
-		}
-	}
-	return strings.Contains(reason, c.Folder)
 }

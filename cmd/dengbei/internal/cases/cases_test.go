@@ -306,14 +306,18 @@ func TestConfigurationKeepsCasesOffTheWire(t *testing.T) {
 }
 
 func TestWhichCaseAReasonNames(t *testing.T) {
-	c := &Case{ID: "BJ-4", Folder: "BJ-4_0123"}
-	for reason, want := range map[string]bool{"BJ-4缺少附件": true, "BJ-44、BJ-4有误": true, "见 BJ-4_0123/a.txt": true, "BJ-44 有误": false, "XBJ-4": false, "": false} {
-		if c.IsNamedIn(reason) != want {
-			t.Errorf("IsNamedIn(%q) = %t", reason, !want)
+	for id, reasons := range map[string]map[string]Mention{
+		"BJ-4": {"BJ-4缺少附件": Named, "BJ-44、BJ-4有误": Named, "见 BJ-4_0123/a.txt": Named, "BJ-44 有误": Unnamed, "XBJ-4": Unnamed, "": Unnamed},
+		"2": {
+			"办件 2 未盖章": Named, "办件2、3有误": Named, "办件“2”有误": Named, "办件 12 有误": Unnamed,
+			"第2页均未盖章": MaybeNamed, "办件 1、2 缺少附件": MaybeNamed, "其余办件2个工作日内重报": MaybeNamed, "该办件 2 月才受理": MaybeNamed,
+		},
+	} {
+		c := &Case{ID: id, Folder: id + "_0123"}
+		for reason, want := range reasons {
+			if got := c.MentionIn(reason); got != want {
+				t.Errorf("the mention of %s in %q is %d; want %d", id, reason, got, want)
+			}
 		}
-	}
-
-	if c.ID = "2"; c.IsNamedIn("第2页均未盖章") || !c.IsNamedIn("办件 2 未盖章") {
-		t.Error("a number is taken for the case without 办件, or not with it")
 	}
 }

@@ -52,17 +52,19 @@ func (c *agentCentre) Proof(ctx context.Context, item string) ([]byte, error) {
 	return r.GetProof(), err
 }
 
-// Ended implements [agent.CaseCentre]. A record that has lost only some items in a purge is superseded by the one with the others.
+// Ended implements [agent.CaseCentre]. A record that has lost only some items is superseded by the one with the others.
 func (c *agentCentre) Ended(ctx context.Context) (numbers []string, _ error) {
-	for _, state := range []string{"cancelled", "superseded"} {
+	for _, state := range []string{"cancelled", "destroyed", "superseded"} {
 		for req := (&nodepb.ListRecordsRequest{State: state}); ; {
 			page, err := c.client.Records.List(ctx, req)
 			if err != nil {
 				return nil, err
 			}
 			for _, r := range page.GetRecords() {
-				if state == "cancelled" || r.GetRecord().GetPurgedAtMillis() != 0 {
-					numbers = append(numbers, r.GetRecord().GetNumber())
+				rec := r.GetRecord()
+				isOnlyAmended := state == "superseded" && rec.GetPurgedAtMillis() == 0 && len(rec.GetDisposal()) == 0
+				if !isOnlyAmended {
+					numbers = append(numbers, rec.GetNumber())
 				}
 			}
 			if req.BeforeSeq = page.GetNextBeforeSeq(); req.GetBeforeSeq() == 0 {
