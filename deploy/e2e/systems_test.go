@@ -437,6 +437,39 @@ func (o *office) endCases(t *testing.T) {
 	o.store(t, "E-1", "@a.txt", "留下", "@b.txt", "补充")
 	o.officer(t, "record", "accept", o.undecided(t, 1)[0].GetId())
 	o.outcome(t, "E-1", 2, "registered")
+
+	// The agent is off from before the registration until after the purge.
+	o.store(t, "E-5", "@隐秘的名字.txt", "来不及", "meta.办结时间", "2020-01-01")
+	o.store(t, "E-6", "@a.txt", "邻件", "meta.办结时间", "2020-01-01")
+	waiting := &nodepb.ShowSubmissionRequest{Id: o.undecided(t, 1)[0].GetId()}
+	o.killAgent()
+	o.officer(t, "record", "accept", waiting.GetId())
+	var number string
+	network.Until(t, time.Minute, "the batch is registered", func(ctx context.Context) error {
+		s, err := o.centre.Registrar.Submissions.Show(ctx, waiting)
+		if !s.GetPublished() {
+			return fmt.Errorf("%v, %v", s, err)
+		}
+		number = s.GetNumbers()[0]
+		return nil
+	})
+	o.officer(t, "record", "purge", number+"-0001", "--reason", "保密局通知")
+	network.Until(t, time.Minute, "the purge is approved", approve("record", "approve-purge", number+"-0001"))
+	network.Until(t, time.Minute, "the record is purged", func(ctx context.Context) error {
+		if r, err := o.centre.Registrar.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: number}); r.GetRecord().GetPurgedAtMillis() == 0 {
+			return fmt.Errorf("%v, %v", r, err)
+		}
+		return nil
+	})
+
+	o.startAgent(t)
+	o.outcome(t, "E-5", 1, "ended")
+	if told := o.outcome(t, "E-6", 1, "registered"); !strings.Contains(told.Proof, "办件/E-6") {
+		t.Errorf("the neighbour's proof is %q", told.Proof)
+	}
+	if out, _ := exec.Command("grep", "-rl", "隐秘的名字", filepath.Join(o.dir, "state")).Output(); len(out) > 0 {
+		t.Errorf("the purged case is still named in %s", out)
+	}
 }
 
 // repeatAtTheCentre has an agent without its state post a case again, and a unit submit one twice by command.

@@ -187,13 +187,11 @@ func (c *caseJob) prove(ctx context.Context, b cases.Batch, d *Delivery) error {
 	isNew := all[0].Number != d.Numbers[0]
 	for i := 0; isNew && i < len(all); i++ {
 		x := all[i]
-		x.Number, x.Item = d.Numbers[0], item.ID{Record: d.Numbers[0], Ordinal: i + 1}.String()
-		proof, err := c.centre.Proof(ctx, x.Item)
-		if err != nil || proof == nil {
+		x.Number, x.HeldIn, x.Item = d.Numbers[0], d.Numbers[0], item.ID{Record: d.Numbers[0], Ordinal: i + 1}.String()
+		if isProven, err := c.fetchProof(ctx, x); errors.Is(err, ErrDestroyed) {
+			return c.proveRemainder(ctx, b, d.Numbers[0], all)
+		} else if !isProven {
 			return err
-		}
-		if x.Proof = string(proof); !isProofOf(x) {
-			return fmt.Errorf("the proof of item %s is not that of case %q", x.Item, x.ID)
 		}
 	}
 
@@ -204,6 +202,18 @@ func (c *caseJob) prove(ctx context.Context, b cases.Batch, d *Delivery) error {
 		return err
 	}
 	return c.dropDescription(b)
+}
+
+// fetchProof gives a case the proof of its item, and reports whether there is one yet.
+func (c *caseJob) fetchProof(ctx context.Context, x *cases.Case) (bool, error) {
+	proof, err := c.centre.Proof(ctx, x.Item)
+	if err != nil || proof == nil {
+		return false, err
+	}
+	if x.Proof = string(proof); !isProofOf(x) {
+		return false, fmt.Errorf("the proof of item %s is not that of case %q", x.Item, x.ID)
+	}
+	return true, nil
 }
 
 // isProofOf reports whether the item's line in a proof has the files of the case.

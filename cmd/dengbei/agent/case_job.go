@@ -23,7 +23,7 @@ type CaseCentre interface {
 	Ended(ctx context.Context) ([]string, error)
 	// Standing returns that of an item in such a record.
 	Standing(ctx context.Context, item string) (Standing, error)
-	// Proof returns that of an item, or nil if there is none yet.
+	// Proof returns that of an item, or nil if there is none yet. The error matches [ErrDestroyed] if there will be none.
 	Proof(ctx context.Context, item string) ([]byte, error)
 }
 

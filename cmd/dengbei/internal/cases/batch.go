@@ -205,7 +205,7 @@ func (s *Store) LayOut(b Batch, all []*Case) error {
 func (s *Store) Register(b Batch, all []*Case, safe bool) error {
 	return s.settle(b, all, safe, func(tx *sql.Tx, c *Case) error {
 		_, err := tx.Exec(`UPDATE cases SET state = ?, number = ?, held_in = ?, item = ?, proof = ?, safe = ?, revision = revision + 1,
-			next_call_millis = 0 WHERE serial = ?`, Registered, c.Number, c.Number, c.Item, c.Proof, safe, c.Serial)
+			next_call_millis = 0 WHERE serial = ?`, Registered, c.Number, c.HeldIn, c.Item, c.Proof, safe, c.Serial)
 		return err
 	})
 }

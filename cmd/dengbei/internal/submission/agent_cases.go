@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"strings"
 
 	"dengbei/cmd/dengbei/agent"
@@ -15,6 +16,7 @@ import (
 	reader "dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
 )
 
 // CheckCase implements [agent.CaseCentre].
@@ -48,8 +50,14 @@ func (c *agentCentre) Proof(ctx context.Context, item string) ([]byte, error) {
 	r, err := c.client.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: item, AsRegistered: true})
 	if rpc.Reason(err) == "NOT_PUBLISHED" {
 		return nil, nil
+	} else if isDestroyed(err) {
+		return nil, fmt.Errorf("%w: %w", agent.ErrDestroyed, err)
 	}
 	return r.GetProof(), err
+}
+
+func isDestroyed(err error) bool {
+	return errors.Is(err, registry.ErrDestroyed) || errors.Is(err, registrypb.ErrItemDestroyed)
 }
 
 // Ended implements [agent.CaseCentre]. A record that has lost only some items is superseded by the one with the others.
@@ -78,7 +86,7 @@ func (c *agentCentre) Ended(ctx context.Context) (numbers []string, _ error) {
 // Standing implements [agent.CaseCentre].
 func (c *agentCentre) Standing(ctx context.Context, item string) (agent.Standing, error) {
 	it, err := c.client.Items.Show(ctx, &nodepb.ShowItemRequest{Id: item})
-	isGone := errors.Is(err, registry.ErrDestroyed) || strings.EqualFold(it.GetState(), string(life.Cancelled))
+	isGone := isDestroyed(err) || strings.EqualFold(it.GetState(), string(life.Cancelled))
 	if isGone {
 		return agent.Standing{}, nil
 	} else if err != nil {
@@ -90,5 +98,5 @@ func (c *agentCentre) Standing(ctx context.Context, item string) (agent.Standing
 		return agent.Standing{}, err
 	}
 	word, err := c.Show(ctx, hex.EncodeToString(r.GetRecord().GetSubmission()))
-	return agent.Standing{Record: it.GetRecord(), Copied: word.Copied}, err
+	return agent.Standing{Record: it.GetRecord(), Item: it.GetId(), Copied: word.Copied}, err
 }
