@@ -178,6 +178,7 @@ func TestACommitWaitsOnlyForTheCopiesThatItNeeds(t *testing.T) {
 			t.Errorf("a commit took %s; two copies need %s", took, 2*copyTakes)
 		}
 
+		time.Sleep(time.Minute) // the other copies of that entry leave the line
 		quick := slices.Clone(p.members[0].trans.quick.ids)
 		for _, m := range p.members {
 			if slices.Contains(quick, raft.ServerID(m.id)) {
