@@ -219,7 +219,7 @@ func TestWhichCasesShareARecord(t *testing.T) {
 
 	registered := b.casesOf(all[2])
 	for _, c := range registered {
-		c.Number = "330102-2027-000001-8"
+		c.Number, c.HeldIn = "330102-2027-000001-8", "330102-2027-000001-8"
 	}
 	chunktest.Must(t, b.Register(all[2], registered, true))
 	if all, got = b.batches(time.Hour); got[len(got)-1] != "a" || all[len(all)-1].Amends != registered[0].Number {
