@@ -527,6 +527,23 @@ func TestStatusShowsASuspectVersionUntilItIsConfirmed(t *testing.T) {
 	}
 }
 
+func TestStatusSaysThatAVersionHasNoVerdictYet(t *testing.T) {
+	c := &centre{have: map[string]string{}}
+	a := newAgent(t, c, Job{Name: "j", MySQL: &MySQL{Database: "x"}, Every: time.Hour})
+	now := time.Now()
+	a.now = func() time.Time { return now }
+	put(t, filepath.Join(a.config.State, "j", spoolName, "j "+now.In(term.ArchiveTime).Format("2006-01-02 150405"), "database.sql"), "rows")
+
+	for _, c.decision = range []string{"received", registered} {
+		if err := a.Once(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := a.config.Statuses(now); err != nil || s[0].Unjudged != (c.decision != registered) {
+			t.Errorf("status of a version that is %s: %+v, %v", c.decision, s, err)
+		}
+	}
+}
+
 func TestTwoAgentsWithOneJobNameDiffer(t *testing.T) {
 	c := &centre{have: map[string]string{}, decision: registered}
 	for range 2 {

@@ -22,6 +22,8 @@ type Status struct {
 	Unsent    int       `json:"unsent"`            // deliveries without a receipt
 	Kept      int       `json:"kept"`              // dumps that are still on this machine
 	Suspect   string    `json:"suspect,omitempty"` // as in [Word], of the newest delivery
+	// Unjudged says that the agent has no verdict on the newest version of a series yet.
+	Unjudged bool `json:"unjudged,omitempty"`
 	// Overdue says that the folders of a job came regularly and have stopped. Newest is when the last of such folders came.
 	Overdue bool      `json:"overdue"`
 	Newest  time.Time `json:"newest,omitzero"`
@@ -66,6 +68,8 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 		last := map[string]*Delivery{}
 		for _, d := range j.all {
 			last[subject(d)], s.Suspect = d, d.Suspect
+			hasVerdict := d.Suspect != "" || d.State == registered || d.State == returned || d.State == refused
+			s.Unjudged = job.series() != "" && !hasVerdict
 			switch {
 			case !d.Received:
 				s.Unsent++

@@ -121,6 +121,8 @@ func jobText(w io.Writer, s agent.Status) {
 		word = "OVERDUE"
 	} else if !s.OK {
 		word = "NOT DONE"
+	} else if s.Unjudged {
+		word = "ok so far"
 	}
 	fmt.Fprintf(w, "%s\t%s\n", s.Job, word)
 	if !s.Next.IsZero() {
@@ -143,6 +145,9 @@ func jobText(w io.Writer, s agent.Status) {
 	}
 	if s.Trouble != "" {
 		fmt.Fprintf(w, "\t%s\n", term.Safe(s.Trouble))
+	}
+	if s.Unjudged {
+		fmt.Fprintln(w, "\tit is not known yet whether the newest version is sound; the agent's next run asks the centre again")
 	}
 	if s.Suspect != "" {
 		fmt.Fprintf(w, "\tthe newest version is suspect (%s): check the export\n", term.Safe(s.Suspect))
