@@ -1518,7 +1518,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline, recoverability, voters, region; to a unit also signature, approval, certificate, blocked, purged, destroyed, same_file
+	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline, recoverability, voters, region, unread; to a unit also signature, approval, certificate, blocked, purged, destroyed, same_file
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string         `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32         `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about

@@ -399,6 +399,7 @@ type Use struct {
 	UncheckedItems    []string               `protobuf:"bytes,85,rep,name=unchecked_items,json=uncheckedItems,proto3" json:"unchecked_items,omitempty"`                                     // likewise: the items that may have a neighbour's pages
 	ScanEndedItems    []string               `protobuf:"bytes,86,rep,name=scan_ended_items,json=scanEndedItems,proto3" json:"scan_ended_items,omitempty"`                                   // likewise: the items of which a new scan was cancelled or purged, so that replaced files may be back
 	Ended             []string               `protobuf:"bytes,87,rep,name=ended,proto3" json:"ended,omitempty"`                                                                             // Show only, while open or approved: the named items and records that are cancelled, superseded or destroyed
+	Unread            []string               `protobuf:"bytes,88,rep,name=unread,proto3" json:"unread,omitempty"`                                                                           // Show, Decide and Readers.Serve only: the first 200 items or records with unread pages, which its reader gets only after a release
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -608,6 +609,13 @@ func (x *Use) GetEnded() []string {
 	return nil
 }
 
+func (x *Use) GetUnread() []string {
+	if x != nil {
+		return x.Unread
+	}
+	return nil
+}
+
 // UsesOfClosed are the approved requests that covered some items when these were closed.
 type UsesOfClosed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -785,6 +793,7 @@ type DecideUseRequest struct {
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`      // required for a refusal
 	Days          uint32                 `protobuf:"varint,4,opt,name=days,proto3" json:"days,omitempty"`         // an approval is good for so many; 0 = 30
 	Restores      uint32                 `protobuf:"varint,5,opt,name=restores,proto3" json:"restores,omitempty"` // and for so many restores; 0 = 1, or as many as the request names items
+	Release       []string               `protobuf:"bytes,80,rep,name=release,proto3" json:"release,omitempty"`   // with approve: those of Use.unread that the officer has looked through. If it is approved already, nothing else changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -852,6 +861,13 @@ func (x *DecideUseRequest) GetRestores() uint32 {
 		return x.Restores
 	}
 	return 0
+}
+
+func (x *DecideUseRequest) GetRelease() []string {
+	if x != nil {
+		return x.Release
+	}
+	return nil
 }
 
 type ListUsesRequest struct {
@@ -2228,7 +2244,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xb8\a\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xd0\a\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -2259,7 +2275,8 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"unsearched\x12'\n" +
 	"\x0funchecked_items\x18U \x03(\tR\x0euncheckedItems\x12(\n" +
 	"\x10scan_ended_items\x18V \x03(\tR\x0escanEndedItems\x12\x14\n" +
-	"\x05ended\x18W \x03(\tR\x05ended\x1a9\n" +
+	"\x05ended\x18W \x03(\tR\x05ended\x12\x16\n" +
+	"\x06unread\x18X \x03(\tR\x06unread\x1a9\n" +
 	"\vTitlesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"B\n" +
@@ -2277,13 +2294,14 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\aoutcome\x18\b \x01(\tR\aoutcome\x12\x12\n" +
 	"\x04list\x18\t \x01(\tR\x04list\x12\x18\n" +
 	"\anumbers\x18\n" +
-	" \x03(\tR\anumbers\"\x84\x01\n" +
+	" \x03(\tR\anumbers\"\x9e\x01\n" +
 	"\x10DecideUseRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04days\x18\x04 \x01(\rR\x04days\x12\x1a\n" +
-	"\brestores\x18\x05 \x01(\rR\brestores\"\xc1\x01\n" +
+	"\brestores\x18\x05 \x01(\rR\brestores\x12\x18\n" +
+	"\arelease\x18P \x03(\tR\arelease\"\xc1\x01\n" +
 	"\x0fListUsesRequest\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\bR\awaiting\x12!\n" +
 	"\fsince_millis\x18\x04 \x01(\x03R\vsinceMillis\x12\x14\n" +

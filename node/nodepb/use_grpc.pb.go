@@ -40,7 +40,7 @@ type UsesClient interface {
 	// Request registers a request. The archive decides on it.
 	Request(ctx context.Context, in *UseRequest, opts ...grpc.CallOption) (*Use, error)
 	// Decide approves a request of somebody else, or refuses it; refusing an approved one withdraws the approval.
-	// A registrar decides only on the request of a custodian.
+	// A registrar decides only on the request of a custodian. Any registrar or custodian releases unread pages under an approved request.
 	Decide(ctx context.Context, in *DecideUseRequest, opts ...grpc.CallOption) (*Use, error)
 	List(ctx context.Context, in *ListUsesRequest, opts ...grpc.CallOption) (*ListUsesReply, error)
 	// Show returns a request with the restores under it.
@@ -162,7 +162,7 @@ type UsesServer interface {
 	// Request registers a request. The archive decides on it.
 	Request(context.Context, *UseRequest) (*Use, error)
 	// Decide approves a request of somebody else, or refuses it; refusing an approved one withdraws the approval.
-	// A registrar decides only on the request of a custodian.
+	// A registrar decides only on the request of a custodian. Any registrar or custodian releases unread pages under an approved request.
 	Decide(context.Context, *DecideUseRequest) (*Use, error)
 	List(context.Context, *ListUsesRequest) (*ListUsesReply, error)
 	// Show returns a request with the restores under it.

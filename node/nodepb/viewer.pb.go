@@ -547,6 +547,7 @@ type RecordPageRequest struct {
 	Rotation      uint32                 `protobuf:"varint,80,opt,name=rotation,proto3" json:"rotation,omitempty"`                           // clockwise: 0, 90, 180 or 270 degrees
 	Find          string                 `protobuf:"bytes,81,opt,name=find,proto3" json:"find,omitempty"`                                    // without path and page: go to the first page that has most of these words
 	Copy          bool                   `protobuf:"varint,82,opt,name=copy,proto3" json:"copy,omitempty"`                                   // without path, by staff: for the reader of use, which names the item. It has no watermark
+	ToRelease     bool                   `protobuf:"varint,83,opt,name=to_release,json=toRelease,proto3" json:"to_release,omitempty"`        // with use and without copy, by staff: her own look at unread pages, which waits for nothing
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -647,6 +648,13 @@ func (x *RecordPageRequest) GetFind() string {
 func (x *RecordPageRequest) GetCopy() bool {
 	if x != nil {
 		return x.Copy
+	}
+	return false
+}
+
+func (x *RecordPageRequest) GetToRelease() bool {
+	if x != nil {
+		return x.ToRelease
 	}
 	return false
 }
@@ -904,7 +912,7 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x06record\x18\x02 \x01(\rR\x06record\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x04 \x01(\rR\x04page\x12\x14\n" +
-	"\x05large\x18\x05 \x01(\bR\x05large\"\xf8\x01\n" +
+	"\x05large\x18\x05 \x01(\bR\x05large\"\x97\x02\n" +
 	"\x11RecordPageRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
@@ -915,7 +923,9 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x04item\x18\a \x01(\tR\x04item\x12\x1a\n" +
 	"\brotation\x18P \x01(\rR\brotation\x12\x12\n" +
 	"\x04find\x18Q \x01(\tR\x04find\x12\x12\n" +
-	"\x04copy\x18R \x01(\bR\x04copy\"\xac\x02\n" +
+	"\x04copy\x18R \x01(\bR\x04copy\x12\x1d\n" +
+	"\n" +
+	"to_release\x18S \x01(\bR\ttoRelease\"\xac\x02\n" +
 	"\rFilePageReply\x12\x12\n" +
 	"\x04jpeg\x18\x01 \x01(\fR\x04jpeg\x12\x12\n" +
 	"\x04page\x18\x02 \x01(\rR\x04page\x12\x14\n" +
