@@ -75,12 +75,14 @@ func nodeArrows() map[string][]string {
 	const render = "node/internal/render"
 	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/inspection/delivery"}
 	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", render + "/office", render + "/textdiff", render + "/tiff", "registry/...",
-		render + "/pdffonts"}
+		render + "/pdffonts", render + "/jpegheader", render + "/pagetext"}
 	table["node/internal/accession/pagecount"] = []string{render + "/tiff"}
 	table[render+"/pdffonts"] = nil
-	table[render+"/tiff"] = nil
-	table[render+"/ofd"] = []string{render + "/fonts", "registry/..."}
-	table[render+"/office"] = []string{render + "/numfmt", render + "/textdiff", "registry/inspection/delivery"}
+	table[render+"/jpegheader"] = nil
+	table[render+"/pagetext"] = nil
+	table[render+"/tiff"] = []string{render + "/jpegheader"}
+	table[render+"/ofd"] = []string{render + "/fonts", render + "/jpegheader", render + "/pagetext", "registry/..."}
+	table[render+"/office"] = []string{render + "/jpegheader", render + "/numfmt", render + "/textdiff", "registry/inspection/delivery"}
 	table[render+"/textdiff"] = []string{render + "/numfmt"}
 	table[render+"/numfmt"] = nil
 	table[render+"/fonts"] = []string{"registry/certificatepdf"}

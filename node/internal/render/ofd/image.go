@@ -9,6 +9,8 @@ import (
 	"image/color"
 	"image/draw"
 	"image/jpeg"
+
+	"dengbei/node/internal/render/jpegheader"
 )
 
 func (p *painter) image(e *element, s style) {
@@ -40,8 +42,9 @@ func (w *writer) addImage(b []byte) (int, error) {
 	}
 	const grey, rgb = "/BitsPerComponent 8/ColorSpace/DeviceGray", "/BitsPerComponent 8/ColorSpace/DeviceRGB"
 	const startOfScan, endOfImage = "\xFF\xDA", "\xFF\xD9"
+	b = jpegheader.Complete(b, 0)
 	c, err := jpeg.DecodeConfig(bytes.NewReader(b))
-	if err == nil && bytes.LastIndex(b, []byte(endOfImage)) <= bytes.LastIndex(b, []byte(startOfScan)) {
+	if err == nil && (c.Height == 0 || bytes.LastIndex(b, []byte(endOfImage)) <= bytes.LastIndex(b, []byte(startOfScan))) {
 		w.result.Incomplete = true // the PDF engine does not report a file that is cut off
 	}
 	switch {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"image"
 	"regexp"
 	"slices"
 
@@ -47,7 +46,7 @@ func (s *worksheet) placePictures(a *archive, name string, parts map[string]stri
 	}
 	a.edit(drawing, func(root *etree.Element) {
 		for _, p := range s.pictures {
-			c, _, err := image.DecodeConfig(bytes.NewReader(a.take(parts[p.id])))
+			c, _, err := printableConfig(a.take(parts[p.id]))
 			if err != nil || c.Width == 0 || c.Height == 0 {
 				s.miss(name + ": DISPIMG")
 				continue

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/xml"
 	"fmt"
-	"image"
 	_ "image/gif" // for the sizes of pictures
 	_ "image/jpeg"
 	_ "image/png"
@@ -282,7 +281,7 @@ func (w *wordWriter) picture(n *html.Node, l look) {
 	} else if content == nil && !strings.HasPrefix(source, "data:") && !strings.HasPrefix(source, "cid:") {
 		return
 	}
-	c, format, err := image.DecodeConfig(bytes.NewReader(content))
+	c, format, err := printableConfig(content)
 	if err != nil || c.Width == 0 || c.Height == 0 {
 		w.incomplete = true
 		return

@@ -71,6 +71,9 @@ func (r *reader) zipped(content []byte) error {
 		r.openDocument(a)
 	}
 	r.survey(a)
+	if r.purpose != Survey {
+		a.completeJPEGs()
+	}
 	if err = cmp.Or(a.err, err); err == nil {
 		r.Frozen, err = a.pack()
 	}

@@ -9,6 +9,8 @@ import (
 	"image"
 	"image/jpeg"
 	"slices"
+
+	"dengbei/node/internal/render/jpegheader"
 )
 
 // Markers of JPEG.
@@ -24,6 +26,7 @@ func segment(marker byte, data ...byte) []byte {
 // readJPEG decodes a stream whose size lies between two others.
 func readJPEG(b []byte, least, most image.Point) (image.Image, error) {
 	const padding = 32
+	b = jpegheader.Complete(append(b, endOfImage...), least.Y)
 	c, err := jpeg.DecodeConfig(bytes.NewReader(b))
 	if err != nil {
 		return nil, err
@@ -31,7 +34,7 @@ func readJPEG(b []byte, least, most image.Point) (image.Image, error) {
 	if c.Width < least.X || c.Height < least.Y || c.Width > most.X+padding || c.Height > most.Y+padding {
 		return nil, fmt.Errorf("TIFF block with a JPEG image of %d by %d pixels: %w", c.Width, c.Height, errors.ErrUnsupported)
 	}
-	return jpeg.Decode(bytes.NewReader(append(b, endOfImage...)))
+	return jpeg.Decode(bytes.NewReader(b))
 }
 
 // decodeJPEG decodes a block with the tables that its page shares: TIFF Technical Note 2.
