@@ -50,7 +50,11 @@ func (e *Engine) Facsimile(f File, page int) (x Facsimile, err error) {
 		return x, err
 	}
 	var notes Notes
-	img, err := doc.draw(page-1, pixels, &notes)
+	draw := doc.draw
+	if pdf, isPDF := doc.(*pdfDocument); isPDF { // dpi holds only for that size
+		draw = pdf.drawExactly
+	}
+	img, err := draw(page-1, pixels, &notes)
 	if err != nil {
 		return x, err
 	}

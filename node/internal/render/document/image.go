@@ -12,8 +12,12 @@ import (
 	"io"
 	"math"
 
+	"github.com/gen2brain/h265/heic"
 	"golang.org/x/image/bmp"
 	xdraw "golang.org/x/image/draw"
+
+	"dengbei/node/internal/render/jpegheader"
+	"dengbei/registry/inspection/structure"
 )
 
 // maxImagePixels is more than A0 at 300 dpi.
@@ -32,26 +36,57 @@ func checkSize(c image.Config) error {
 // markUnsupported keeps a sound image that a decoder does not support from counting as damaged.
 func markUnsupported(err error) error {
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, bmp.ErrUnsupported) ||
-		errors.As(err, new(jpeg.UnsupportedError)) || errors.As(err, new(png.UnsupportedError)) ||
-		errors.Is(err, jpeg.FormatError("uninitialized Huffman table")) { // document cameras imply the standard tables
+		errors.As(err, new(jpeg.UnsupportedError)) || errors.As(err, new(png.UnsupportedError)) || errors.Is(err, heic.ErrUnsupported) {
 		return fmt.Errorf("%w: %w", ErrUnsupported, err)
 	}
 	return err
 }
 
-func decodeImage(content *io.SectionReader) (image.Image, error) {
+// decodeImage returns the first image of a file. [imageHeader.apply] makes it upright.
+func decodeImage(content *io.SectionReader) (img image.Image, err error) {
+	head, err := readHead(content, content.Size(), 4096)
+	switch {
+	case err != nil:
+	case isHEIC(head):
+		img, err = decodeHEIC(content)
+	case isWebP(head):
+		img, err = decodeWebP(content)
+	case structure.IsForeignPhotograph(head):
+		err = errors.ErrUnsupported
+	default:
+		img, err = decodeRegistered(withJPEGHeader(content))
+	}
+	return img, markUnsupported(err)
+}
+
+// decodeRegistered decodes a format that package image knows.
+func decodeRegistered(content *io.SectionReader) (image.Image, error) {
 	c, format, err := image.DecodeConfig(bufio.NewReader(fromStart(content)))
-	if err == nil && format == "jpeg" && c.Height == 0 { // from a sheet-fed scanner
-		err = jpeg.UnsupportedError("height after the image")
+	if err == nil && format == "jpeg" && c.Height == 0 {
+		err = jpeg.UnsupportedError("no height before or after the image")
 	}
 	if err == nil {
 		err = checkSize(c)
 	}
 	if err != nil {
-		return nil, markUnsupported(err)
+		return nil, err
 	}
+
 	img, _, err := image.Decode(bufio.NewReader(fromStart(content)))
-	return img, markUnsupported(err)
+	return img, err
+}
+
+// withJPEGHeader returns a JPEG with all that its header needs, and any other file as it is.
+func withJPEGHeader(content *io.SectionReader) *io.SectionReader {
+	if head, _ := readHead(content, content.Size(), 4); !jpegheader.Is(head) {
+		return content
+	}
+
+	b, err := readWhole(fromStart(content), content.Size())
+	if err != nil {
+		return content // the decoder needs less memory, and reports any other failure
+	}
+	return inMemory(jpegheader.Complete(b, 0))
 }
 
 // picture is a file with one image.
@@ -81,7 +116,7 @@ func stretch(src *image.RGBA, aspect float64, pixels int) *image.RGBA {
 		return src
 	}
 	w, h := float64(src.Rect.Dx())*max(1, 1/aspect), float64(src.Rect.Dy())*max(1, aspect)
-	scale := min(1, float64(pixels*3/2)/max(w, h))
+	scale := min(1, float64(longerSide(w, h, pixels*3/2, pixels))/max(w, h))
 	dst := image.NewRGBA(image.Rect(0, 0, max(1, int(math.Round(w*scale))), max(1, int(math.Round(h*scale)))))
 	xdraw.ApproxBiLinear.Scale(dst, dst.Rect, src, src.Rect, draw.Src, nil)
 	return dst
@@ -93,11 +128,26 @@ func blank(width, height int) *image.RGBA {
 	return img
 }
 
-// shrink puts src on white and averages squares of pixels, so that the longer side has at most one and a half times so many. Unlike a
-// general scaler it needs memory for one row only.
+// longerSide returns the pixels for the longer side of a page that is asked for with so many: usual, unless the page is more than twice as
+// long as it is wide. Such a page keeps half of usual across, as far as its area allows.
+func longerSide(width, height float64, usual, pixels int) int {
+	// Tesseract reads up to 32,767 pixels, and JPEG holds 65,535. The rest is for straightening a page, and for the watermark's strip.
+	const maxSide = 32_000
+
+	elongation := max(width, height) / min(width, height)
+	if isLong := elongation > 2; !isLong {
+		return usual
+	}
+
+	maxArea := math.Pow(float64(pixels*3/2), 2) // that of the largest square picture
+	return max(usual, int(min(float64(usual)/2*elongation, math.Sqrt(maxArea*elongation), maxSide)))
+}
+
+// shrink puts src on white and averages squares of pixels, so that the longer side has at most one and a half times so many, or what
+// [longerSide] allows a long picture. Unlike a general scaler it needs memory for one row only.
 func shrink(src image.Image, pixels int) *image.RGBA {
 	b := src.Bounds()
-	limit := pixels * 3 / 2
+	limit := longerSide(float64(b.Dx()), float64(b.Dy()), pixels*3/2, pixels)
 	factor := (max(b.Dx(), b.Dy()) + limit - 1) / limit
 	dst := blank((b.Dx()+factor-1)/factor, (b.Dy()+factor-1)/factor)
 	if factor == 1 {

@@ -8,11 +8,11 @@ import (
 	"dengbei/node/internal/render/tiff"
 )
 
-// imageHeader is what the decoders of JPEG, PNG, GIF and BMP ignore.
+// imageHeader is what the decoders of images ignore.
 type imageHeader struct {
 	orientation uint32
 	aspect      float64 // a pixel's height divided by its width
-	animated    bool
+	animated    bool    // or the file has several images
 }
 
 func readImageHeader(content *io.SectionReader) (h imageHeader) {
@@ -41,6 +41,10 @@ func readImageHeader(content *io.SectionReader) (h imageHeader) {
 		}
 	case bytes.HasPrefix(b, []byte("GIF")): // by its loop count, or a second graphic control extension
 		h.animated = bytes.Contains(b, []byte("NETSCAPE2.0")) || bytes.Count(b, []byte("\x21\xF9\x04")) > 1 && bytes.Contains(b, []byte("\x00\x21\xF9\x04"))
+	case isWebP(b):
+		h.readWebP(content)
+	case isHEIC(b):
+		h.animated = hasSeveralImages(content)
 	case bytes.HasPrefix(b, []byte("BM")) && len(b) >= 46:
 		h.aspect = float64(le.Uint32(b[38:])) / float64(le.Uint32(b[42:]))
 	}

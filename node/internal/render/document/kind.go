@@ -25,7 +25,7 @@ const (
 	Delimited      // a table as text
 	Workbook       // dBASE, or HTML or XML that passes for an Excel file
 	PDF
-	Image // JPEG, PNG, GIF or BMP
+	Image // JPEG, PNG, GIF, BMP, HEIC or WebP
 	TIFF
 	JPEG2000
 	Zipped   // OFD, Office Open XML or OpenDocument
@@ -52,6 +52,8 @@ func Detect(name string, content io.ReaderAt, size int64) (Kind, error) {
 	case begins("%PDF-"), ext == ".pdf" && bytes.Contains(head[:min(len(head), 1024)], []byte("%PDF-")):
 		return PDF, nil
 	case begins("\xFF\xD8\xFF", "\x89PNG", "GIF87a", "GIF89a"), begins("BM") && len(head) > 14 && string(head[6:10]) == "\x00\x00\x00\x00":
+		return Image, nil
+	case isHEIC(head), isWebP(head):
 		return Image, nil
 	case begins("\x00\x00\x00\x0CjP  "):
 		return JPEG2000, nil

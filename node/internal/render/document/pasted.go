@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/internal/render/jpegheader"
 	"dengbei/registry/inspection/delivery"
 )
 
@@ -26,6 +27,9 @@ func pastedPictures(f File) iter.Seq2[File, error] {
 				return true
 			}
 			kind, err := Detect("", bytes.NewReader(b), int64(len(b)))
+			if kind == Unknown && IsForeignPhotograph(bytes.NewReader(b)) {
+				kind = Image // so that it is reported as a scan that cannot be read
+			}
 			return yield(File{Kind: kind, Content: inMemory(b)}, err)
 		}
 		var err error
@@ -50,13 +54,14 @@ func pastedPictures(f File) iter.Seq2[File, error] {
 // isIcon reports a picture that is too small to hold text.
 func isIcon(b []byte) bool {
 	const iconPixels = 128
-	c, _, err := image.DecodeConfig(bytes.NewReader(b))
-	return err == nil && (min(c.Width, c.Height) < minCharPixels || max(c.Width, c.Height) <= iconPixels)
+	c, _, err := image.DecodeConfig(bytes.NewReader(jpegheader.Complete(b, 0)))
+	isSized := err == nil && c.Height > 0 // a JPEG that was cut off may have lost its height
+	return isSized && (min(c.Width, c.Height) < minCharPixels || max(c.Width, c.Height) <= iconPixels)
 }
 
 func shorterSide(picture File) (pixels int, known bool) {
-	c, _, err := image.DecodeConfig(bufio.NewReader(fromStart(picture.Content)))
-	return min(c.Width, c.Height), err == nil
+	c, _, err := image.DecodeConfig(bufio.NewReader(withJPEGHeader(fromStart(picture.Content))))
+	return min(c.Width, c.Height), err == nil && c.Height > 0
 }
 
 func zippedPictures(f File, found func([]byte) bool) error {

@@ -26,6 +26,7 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 
 	"dengbei/node/internal/render/ofd"
+	"dengbei/node/internal/render/pagetext"
 )
 
 // compileTimeout allows for a slow machine. Compiling happens once for each version, and does not depend on any file.
@@ -157,7 +158,18 @@ func (d *pdfDocument) page(i int) requests.Page {
 }
 
 func (d *pdfDocument) draw(page, pixels int, notes *Notes) (*image.RGBA, error) {
+	size, err := d.engine.pdf.GetPageSize(&requests.GetPageSize{Page: d.page(page)})
+	if err != nil {
+		d.failed = true
+		return nil, err
+	}
+	return d.drawExactly(page, longerSide(size.Width, size.Height, pixels, pixels), notes)
+}
+
+// drawExactly returns a page whose longer side has so many pixels, however long the page is.
+func (d *pdfDocument) drawExactly(page, pixels int, notes *Notes) (*image.RGBA, error) {
 	notes.Incomplete = !d.legible(page) || notes.Incomplete || d.incomplete(page)
+	d.supplyHeights(page)
 	rendered, err := d.engine.pdf.RenderPageInPixels(&requests.RenderPageInPixels{
 		Page: d.page(page), Width: pixels, Height: pixels, RenderFlags: enums.FPDF_RENDER_FLAG_ANNOT,
 		RenderForm: true, Document: &d.handle, // seals are form fields
@@ -182,12 +194,12 @@ func (d *pdfDocument) draw(page, pixels int, notes *Notes) (*image.RGBA, error) 
 
 func (d *pdfDocument) text(page int) (string, error) {
 	d.legible(page)
-	res, err := d.engine.pdf.GetPageText(&requests.GetPageText{Page: d.page(page)})
+	glyphs, err := d.glyphs(page)
 	if err != nil {
 		d.failed = true
 		return "", err
 	}
-	return res.Text, nil
+	return pagetext.Read(glyphs), nil
 }
 
 func (d *pdfDocument) close() {

@@ -66,7 +66,8 @@ func (p *pen) write(dst draw.Image, ink color.Color, x, y int, text string) {
 
 // watermark writes text diagonally across a page, and once in full on a strip below it.
 func (e *Engine) watermark(page *image.RGBA, text string) *image.RGBA {
-	size := max(16, max(page.Rect.Dx(), page.Rect.Dy())/64)
+	longer, shorter := max(page.Rect.Dx(), page.Rect.Dy()), min(page.Rect.Dx(), page.Rect.Dy())
+	size := max(16, min(longer, 2*shorter)/64) // the letters of a long page go by its width
 	small := newPen(e.fonts(), max(14, size*2/3))
 	out := blank(max(page.Rect.Dx(), small.width(text)+2*size), page.Rect.Dy()+2*small.pixels)
 	draw.Draw(out, page.Rect, page, image.Point{}, draw.Src)

@@ -221,7 +221,7 @@ func TestOtherKindsOfJPEGAreUnsupported(t *testing.T) {
 	}
 	for name, change := range map[string][2]string{
 		"arithmetic coding": {"\xFF\xC0", "\xFF\xC9"}, "12 bits": {"\xC0\x00\x11\x08", "\xC1\x00\x11\x0C"},
-		"late height": {"\x11\x08\x00\x08", "\x11\x08\x00\x00"}, "implied tables": {"\xFF\xC4", "\xFF\xFE"},
+		"no height at all": {"\x11\x08\x00\x08", "\x11\x08\x00\x00"},
 	} {
 		if _, err := decodeImage(inMemory([]byte(strings.Replace(b.String(), change[0], change[1], 1)))); !errors.Is(err, ErrUnsupported) {
 			t.Errorf("%s: %v", name, err)
