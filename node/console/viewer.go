@@ -1,10 +1,12 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"fmt"
 	"html/template"
+	"image/jpeg"
 	"math"
 	"net/http"
 	"net/url"
@@ -141,6 +143,13 @@ func (p *viewerPage) neighbours(v *visit, around *nodepb.FileListReply) {
 
 // Image is the page itself. It is part of the HTML, so that one view is one call and one entry in the audit log.
 func (p viewerPage) Image() template.URL { return inlineJPEG(p.GetJpeg()) }
+
+// IsLong reports a page such as a long screenshot. Fitted into the window it would be a thin strip, so it scrolls instead.
+func (p viewerPage) IsLong() bool {
+	const elongation = 3
+	c, err := jpeg.DecodeConfig(bytes.NewReader(p.GetJpeg()))
+	return err == nil && max(c.Width, c.Height) > elongation*min(c.Width, c.Height)
+}
 
 func inlineJPEG(b []byte) template.URL {
 	return template.URL("data:image/jpeg;base64," + base64.StdEncoding.EncodeToString(b))
