@@ -65,7 +65,7 @@ func checkImage(ctx context.Context, f File, head []byte) error {
 		}
 		return noDecoderError("JPEG 2000")
 	case hasPrefix(head, jpegMagic):
-		return checkJPEG(f)
+		return checkJPEG(f, 0)
 	case isTIFF(head):
 		return checkTIFF(ctx, f, head)
 	case isBMP(head):

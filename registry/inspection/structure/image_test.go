@@ -107,7 +107,7 @@ func TestJPEGOfAnySize(t *testing.T) {
 	comments := bytes.Repeat(append([]byte{0xff, jpegComment, 0xff, 0xff}, make([]byte, 0xfffd)...), maxImageBytes>>16)
 	large := slices.Concat(photo[:2], comments, photo[2:])
 	verdicts{"sound": {large, ""}, "with a hole": {slices.Concat(large[:len(large)-900], large[len(large)-500:]), "structure_damaged"}}.check(t)
-	if err := new(jpegDecoder).decode(bytes.NewReader(inRestarts(t))); err != nil {
+	if err := new(jpegDecoder).decode(bytes.NewReader(inRestarts(t)), 0); err != nil {
 		t.Errorf("with restarts: %v", err)
 	}
 }
@@ -124,5 +124,5 @@ func FuzzImage(f *testing.F) {
 		if isImage(head) {
 			_ = checkImage(x.ctx, file, head)
 		}
-	}, images(f).files()...)
+	}, slices.Concat(images(f).files(), scannedImages(f).files())...)
 }

@@ -2,9 +2,12 @@ package structure
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
+	"math"
 	"math/bits"
 	"slices"
 )
@@ -26,15 +29,16 @@ var (
 	errJPEGHeader = errors.New("a JPEG whose headers cannot be read")
 	errJPEGNoScan = errors.New("a JPEG without image data")
 	errJPEGData   = errors.New("a JPEG whose data are corrupt")
+	errJPEGSpare  = fmt.Errorf("%w", errJPEGData) // see maxSpareBytes
 )
 
 // checkJPEG decodes the Huffman codes of every scan (ISO/IEC 10918-1, F.2 and G.2). All that can be wrong with the data shows there, so no
-// pixels are computed. What follows the end marker is not the image's.
-func checkJPEG(f File) error {
+// pixels are computed. What follows the end marker is not the image's. outerHeight is what a file around it states, or 0.
+func checkJPEG(f File, outerHeight int64) error {
 	if f.Size <= maxImageBytes && isSoundJPEG(f) {
 		return nil
 	}
-	return new(jpegDecoder).decode(io.NewSectionReader(f.Content, 0, f.Size))
+	return new(jpegDecoder).decode(io.NewSectionReader(f.Content, 0, f.Size), outerHeight)
 }
 
 // jpegDecoder reads any sequential or progressive JPEG with Huffman codes as a stream.
@@ -46,6 +50,8 @@ type jpegDecoder struct {
 	across, down  int64 // the largest sampling factors
 	progressive   bool
 	restart       int64
+	trueHeight    int64 // counts in place of the frame's; 0 if that is right
+	implied       bool  // the last scan has used a standard table
 
 	bits   uint64 // the next ones are the highest
 	have   uint
@@ -68,16 +74,46 @@ type jpegTable struct {
 	short   [256]uint16 // by the next byte, length<<8 | symbol
 }
 
-func (d *jpegDecoder) decode(r io.Reader) error {
-	const start, temporary, lossless = 0xd8, 0x01, 0xf7
+// decode reads a JPEG, and once more if its frame turns out not to have its height.
+func (d *jpegDecoder) decode(r io.ReaderAt, outerHeight int64) error {
 	if d.in == nil {
 		d.in = bufio.NewReaderSize(nil, 32<<10)
 	}
-	d.in.Reset(r)
+	fromStart := func() *bufio.Reader {
+		d.in.Reset(io.NewSectionReader(r, 0, math.MaxInt64))
+		return d.in
+	}
+
+	fromStart()
+	err := d.read(0)
+	if err == nil || d.components == nil {
+		return err
+	}
+
+	height, errEnd := heightAfterScan(fromStart())
+	if isProvisional := d.height == 0 || d.height >= leastProvisionalHeight; isProvisional && height == 0 {
+		if errEnd != nil {
+			return errEnd
+		}
+		height = outerHeight
+	}
+	if height <= 0 || height > math.MaxUint16 || height == d.height {
+		return err
+	}
+
+	fromStart()
+	return d.read(height)
+}
+
+func (d *jpegDecoder) read(trueHeight int64) error {
+	const start, temporary, lossless = 0xd8, 0x01, 0xf7
+	d.trueHeight, d.implied = trueHeight, false
 	d.components, d.marker, d.restart, d.bits, d.have = nil, 0, 0, 0, 0
 	for scans := 0; ; {
 		m, err := d.nextMarker()
 		switch {
+		case errors.Is(err, errJPEGSpare) && d.implied: // cameras fill their frames up
+			return errJPEGMotion
 		case err != nil:
 			return err
 		case m == jpegEnd && (scans == 0 || slices.ContainsFunc(d.components, func(c jpegComponent) bool { return !c.scanned })):
@@ -119,6 +155,8 @@ func (d *jpegDecoder) segment(marker byte) error {
 	case marker == jpegInterval && len(b) == 2:
 		d.restart = int64(binary.BigEndian.Uint16(b))
 		return nil
+	case marker == jpegLines && len(b) == 2 && int64(binary.BigEndian.Uint16(b)) == d.height:
+		return nil
 	case marker == jpegQuantum && areQuanta(b), marker >= jpegApp0 && marker <= jpegApp15, marker == jpegComment:
 		return nil
 	}
@@ -130,6 +168,7 @@ func (d *jpegDecoder) frame(b []byte) error {
 		return errJPEGHeader
 	}
 	d.height, d.width, d.across, d.down = int64(binary.BigEndian.Uint16(b[1:])), int64(binary.BigEndian.Uint16(b[3:])), 1, 1
+	d.height = cmp.Or(d.trueHeight, d.height)
 	for c := b[6:]; len(c) > 0; c = c[3:] {
 		across, down := int64(c[1]>>4), int64(c[1]&15)
 		if across < 1 || across > 4 || down < 1 || down > 4 || d.width == 0 {
@@ -144,7 +183,7 @@ func (d *jpegDecoder) frame(b []byte) error {
 	}
 	switch {
 	case d.height == 0:
-		return noDecoderError("JPEG (DNL)")
+		return errJPEGNoHeight
 	case d.progressive && blocks > maxProgressiveBlocks:
 		return errImageLarge
 	}
@@ -203,9 +242,10 @@ func (d *jpegDecoder) scan(b []byte) error {
 			return errJPEGHeader
 		}
 		c := &d.components[at]
-		c.dc, c.ac, c.scanned = &d.tables[0][s[1]>>4], &d.tables[1][s[1]&3], true
+		c.dc, c.ac, c.scanned = d.table(0, s[1]>>4), d.table(1, s[1]&3), true
+		d.implied = !d.progressive && c.ac != &d.tables[1][s[1]&3]
 		if band.from == 0 && !band.refines && c.dc.symbols == nil || band.to > 0 && c.ac.symbols == nil {
-			return noDecoderError("Motion JPEG") // which leaves out the tables
+			return errJPEGMotion
 		}
 		unit = append(unit, slices.Repeat([]*jpegComponent{c}, int(c.across*c.down))...)
 	}
@@ -370,7 +410,7 @@ func (d *jpegDecoder) nextMarker() (byte, error) {
 	d.bits, d.have, d.marker = 0, 0, 0
 	switch {
 	case spare > maxSpareBytes:
-		return 0, errJPEGData
+		return 0, errJPEGSpare
 	case m == jpegCut:
 		return 0, errJPEGEnd
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/pdfcpu/pdfcpu/pkg/filter"
@@ -86,11 +87,11 @@ func (p *pdfStreams) decode(number int, sd *types.StreamDict) error {
 		}
 		return err
 	case filter.DCT:
-		return checkJPEG(f)
+		return checkJPEG(f, p.integer(sd.Dict, "Height", 0))
 	case filter.CCITTFax:
 		return p.fax(sd, last.DecodeParms, data)
 	case filter.RunLength:
-		_, err := runLengthSize(bufio.NewReader(bytes.NewReader(data)), true)
+		_, err := runLengthSize(bufio.NewReader(bytes.NewReader(data)), true, math.MaxInt64)
 		return err
 	case filter.JPX:
 		if hasPrefix(data, jp2Magic) {
@@ -124,19 +125,20 @@ func applyFilters(sd *types.StreamDict, filters []types.PDFFilter) ([]byte, erro
 	return own.Content, err
 }
 
-func (p *pdfStreams) fax(sd *types.StreamDict, parameters types.Dict, data []byte) error {
-	number := func(d types.Dict, key string, otherwise int64) int64 {
-		if n, err := p.doc.DereferenceInteger(d[key]); err == nil && n != nil {
-			return int64(*n)
-		}
-		return otherwise
+func (p *pdfStreams) integer(d types.Dict, key string, otherwise int64) int64 {
+	if n, err := p.doc.DereferenceInteger(d[key]); err == nil && n != nil {
+		return int64(*n)
 	}
-	width, rows := number(parameters, "Columns", 1728), number(sd.Dict, "Height", ccitt.AutoDetectHeight)
+	return otherwise
+}
+
+func (p *pdfStreams) fax(sd *types.StreamDict, parameters types.Dict, data []byte) error {
+	width, rows := p.integer(parameters, "Columns", 1728), p.integer(sd.Dict, "Height", ccitt.AutoDetectHeight)
 	if width < 1 || max(width, rows) > maxSide {
 		return errImageLarge
 	}
 	in, aligned := bufio.NewReader(bytes.NewReader(data)), parameters["EncodedByteAlign"] == types.Boolean(true)
-	if number(parameters, "K", 0) < 0 {
+	if p.integer(parameters, "K", 0) < 0 {
 		return checkFax(p.x.ctx, in, ccitt.Group4, width, rows, aligned)
 	}
 	if checkFax(p.x.ctx, in, ccitt.Group3, width, rows, aligned) != nil { // the decoder knows one of its variants

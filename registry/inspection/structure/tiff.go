@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/bits"
 
 	"golang.org/x/image/ccitt"
@@ -201,6 +202,7 @@ type tiffStrip struct {
 	*io.SectionReader
 	width, rows int64
 	least, most int64 // bytes when decoded: the last strip may be filled up
+	unmeasured  bool  // the file does not state its length, so other data may follow it in the reader
 }
 
 func (t *tiffFile) page(p tiffPage) error {
@@ -214,6 +216,9 @@ func (t *tiffFile) page(p tiffPage) error {
 	}
 	if p[tiffTileOffsets] != nil {
 		offsets, counts = p[tiffTileOffsets], p[tiffTileCounts]
+	}
+	if counts == nil {
+		counts = make([]int64, len(offsets))
 	}
 	for i := range min(len(offsets), len(counts)) {
 		if offsets[i]+counts[i] > t.Size {
@@ -247,6 +252,9 @@ func (t *tiffFile) page(p tiffPage) error {
 	}
 	for i := range planes * perPlane {
 		s := tiffStrip{SectionReader: io.NewSectionReader(t.Content, offsets[i], counts[i]), width: across, rows: down}
+		if counts[i] == 0 && offsets[i] > 0 { // a scanner that cannot go back to fill it in
+			s.SectionReader, s.unmeasured = t.upToNext(offsets[i:]), true
+		}
 		if !tiled {
 			s.rows = min(down, height-i%perPlane*down)
 		}
@@ -260,8 +268,21 @@ func (t *tiffFile) page(p tiffPage) error {
 		if err := t.strip(p, s); err != nil {
 			return err
 		}
+		if s.unmeasured {
+			read, _ := s.Seek(0, io.SeekCurrent) // cannot fail
+			t.packed -= read
+		}
 	}
 	return nil
+}
+
+// upToNext returns the bytes from the first offset to the second, or else to the end of the file.
+func (t *tiffFile) upToNext(offsets []int64) *io.SectionReader {
+	end := t.Size
+	if len(offsets) > 1 && offsets[1] > offsets[0] {
+		end = min(end, offsets[1])
+	}
+	return io.NewSectionReader(t.Content, offsets[0], end-offsets[0])
 }
 
 func (t *tiffFile) strip(p tiffPage, s tiffStrip) error {
@@ -279,27 +300,42 @@ func (t *tiffFile) strip(p tiffPage, s tiffStrip) error {
 		if b, _ := t.in.Peek(2); len(b) == 2 && b[0] == 0 && b[1]&1 != 0 {
 			return noDecoderError("TIFF 5.0 LZW")
 		}
-		return decodesTo(t.ctx, lzw.NewReader(t.in, lzw.MSB, 8), s.least, s.most)
+		var decoder io.Reader = lzw.NewReader(t.in, lzw.MSB, 8)
+		if s.unmeasured { // its end code may be missing
+			decoder = io.LimitReader(decoder, s.least)
+		}
+		return decodesTo(t.ctx, decoder, s.least, s.most)
 	case tiffDeflate, tiffOldDeflate:
 		if err := t.zlib.reset(t.in); err != nil {
 			return err
 		}
 		return decodesTo(t.ctx, t.zlib, s.least, s.most)
 	case tiffPackBits:
-		if n, err := runLengthSize(t.in, false); err != nil || n < s.least || n > s.most {
+		enough := int64(math.MaxInt64)
+		if s.unmeasured {
+			enough = s.least
+		}
+		if n, err := runLengthSize(t.in, false, enough); err != nil || n < s.least || n > s.most {
 			return errImageSize
 		}
 		return nil
 	case tiffGroup4:
-		return checkFax(t.ctx, t.in, ccitt.Group4, s.width, s.rows, false)
+		return t.faxStrip(ccitt.Group4, s)
 	case tiffGroup3: // the decoder knows neither two dimensions nor fill bits, so its complaint proves nothing
-		if p.value(tiffT4Options, 0) == 0 && checkFax(t.ctx, t.in, ccitt.Group3, s.width, s.rows, false) == nil {
+		if p.value(tiffT4Options, 0) == 0 && t.faxStrip(ccitt.Group3, s) == nil {
 			return nil
 		}
 	case tiffJPEG:
 		return t.jpegStrip(p[tiffJPEGTables], s)
 	}
 	return noDecoderError(fmt.Sprintf("TIFF (Compression %d)", compression))
+}
+
+func (t *tiffFile) faxStrip(format ccitt.SubFormat, s tiffStrip) error {
+	if mayBeFilledUp := s.most > s.least; mayBeFilledUp || s.unmeasured {
+		return decodeFax(t.ctx, t.in, format, s.width, s.rows, false)
+	}
+	return checkFax(t.ctx, t.in, format, s.width, s.rows, false)
 }
 
 // jpegStrip decodes a strip with the tables that its page shares (TIFF Technical Note 2).
@@ -309,32 +345,16 @@ func (t *tiffFile) jpegStrip(tables []int64, s tiffStrip) error {
 		for i, v := range tables {
 			b[i] = byte(v)
 		}
-		if err := t.jpeg.decode(bytes.NewReader(b)); !errors.Is(err, errJPEGNoScan) {
+		if err := t.jpeg.decode(bytes.NewReader(b), 0); !errors.Is(err, errJPEGNoScan) {
 			return errJPEGHeader
 		}
 	}
-	return t.jpeg.decode(s)
+	return t.jpeg.decode(s, s.rows)
 }
 
-// checkFax decodes so many rows of CCITT codes, or all if rows is negative. Codes that go on after the last row were not read as they were written.
-func checkFax(ctx context.Context, in *bufio.Reader, format ccitt.SubFormat, width, rows int64, aligned bool) error {
-	decoder := ccitt.NewReader(in, ccitt.MSB, format, int(width), int(rows), &ccitt.Options{Align: aligned})
-	if rows < 0 {
-		return decodesTo(ctx, decoder, 0, maxDecodedBytes)
-	}
-	size := ceilDiv(width, 8) * rows
-	if err := decodesTo(ctx, io.LimitReader(decoder, size), size, size); err != nil {
-		return err
-	}
-	if rest, _ := in.Peek(in.Size()); len(bytes.Trim(rest, "\x00")) > maxSpareBytes {
-		return errImageSize
-	}
-	return nil
-}
-
-// runLengthSize returns what PackBits data unpack to. In PDF, 128 ends them.
-func runLengthSize(in *bufio.Reader, hasEnd bool) (size int64, _ error) {
-	for {
+// runLengthSize returns what PackBits data unpack to, and stops once that is enough. In PDF, 128 ends them.
+func runLengthSize(in *bufio.Reader, hasEnd bool, enough int64) (size int64, _ error) {
+	for size < enough {
 		n, err := in.ReadByte()
 		switch {
 		case err == io.EOF, n == 128 && hasEnd:
@@ -355,6 +375,7 @@ func runLengthSize(in *bufio.Reader, hasEnd bool) (size int64, _ error) {
 			return size, io.ErrUnexpectedEOF
 		}
 	}
+	return size, nil
 }
 
 type reversedBits struct{ in io.Reader }
