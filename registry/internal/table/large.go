@@ -99,6 +99,10 @@ func (b *builder) streamCells(f *zip.File, shared []string, s *survey) error {
 				if n, err := strconv.ParseFloat(value, 64); err == nil {
 					value = b.numberText(n, s.format(style), s.from1904)
 				}
+			case "b":
+				if n, err := strconv.ParseFloat(value, 64); err == nil {
+					value = b.numberText(n, logical, false)
+				}
 			}
 			return b.set(row-1, column-1, value)
 		}
@@ -180,6 +184,9 @@ func (b *builder) eachTag(f *zip.File, root string, visit func(*tag) error) erro
 			return errLongCell
 		} else if err != nil {
 			return damaged(fmt.Errorf("%s: %w", f.Name, err))
+		}
+		if inText && !b.large { // as the library's parser does; imports have registered their cells with the CR
+			text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 		}
 		if text = text[:len(text)-1]; inText && bytes.IndexByte(text, '&') >= 0 {
 			t.text = append(t.text, html.UnescapeString(string(text))...)

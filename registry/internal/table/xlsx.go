@@ -22,7 +22,12 @@ import (
 const (
 	maxFormatBytes = 1 << 10 // of a number format; Excel takes 255 characters
 	maxHeld        = 4 << 20 // elements besides rows and cells
+	// maxPadded is how many cells the library may make of a workbook. It fills each row up to its last value, even a blank in column XFD.
+	maxPadded = 16 << 20
 )
+
+// errSparse is returned for a workbook beyond maxPadded, before any of its cells is read.
+var errSparse = errors.New("rows that are mostly gaps")
 
 // IsWorkbook reports whether a ZIP file is a workbook. One whose directory cannot be read is none.
 func IsWorkbook(r io.ReaderAt, sizeBytes int64) bool {
@@ -85,7 +90,10 @@ func (b *builder) zipped(content []byte) error {
 			return LimitError{LimitUnpacked, maxUnpacked}
 		}
 	}
-	return b.xlsx(content, nil)
+	if err := b.xlsx(content, nil); !errors.Is(err, errSparse) {
+		return err
+	}
+	return b.largeXLSX(z)
 }
 
 // xlsx takes the values of cells from the library, and what its streaming reader does not tell from a survey of the parts. If cells is
@@ -105,6 +113,9 @@ func (b *builder) xlsx(content []byte, cells func(part string, s *survey) error)
 	s, err := b.survey(f)
 	if err != nil {
 		return err
+	}
+	if cells == nil && s.padded > maxPadded {
+		return errSparse
 	}
 	if len(f.GetSheetList()) == 0 {
 		return damaged(errors.New("it has no sheets"))
@@ -173,6 +184,7 @@ type survey struct {
 	formats  []numberFormat // by style
 	from1904 bool
 	held     int
+	padded   int64 // see maxPadded
 }
 
 type part struct {
@@ -273,6 +285,7 @@ func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
 	s.parts[name] = p
 	var (
 		row, column     = 0, 0 // from 1
+		width           int    // of the row, up to its last value so far
 		number          *numberCell
 		inText          bool
 		depth, textSize int
@@ -288,13 +301,16 @@ func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
 		switch t := t.(type) {
 		case xml.StartElement:
 			depth++
+			if isValue := t.Name.Local == "v" || t.Name.Local == "is" || t.Name.Local == "f"; isValue && column > width {
+				s.padded, width = s.padded+int64(column-width), column
+			}
 			switch t.Name.Local {
 			case "row":
 				next := whole(attribute(t, "r"), row+1)
 				if next <= row || next > MaxRows { // the library would put its cells elsewhere
 					return damaged(fmt.Errorf("%s: row %d follows row %d", name, next, row))
 				}
-				row, column = next, 0
+				row, column, width = next, 0, 0
 				continue
 			case "c":
 				column, number = column+1, nil
