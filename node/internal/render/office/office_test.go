@@ -3,6 +3,7 @@ package office
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/beevik/etree"
@@ -43,6 +44,25 @@ func TestWorkbookCells(t *testing.T) {
 	}
 	if f, err := Read(b.Bytes()); err != nil || !f.Unstored || !slices.Equal(f.Text.Passages, []string{"合并", "TRUE"}) {
 		t.Errorf("Read = %q, formula without a value: %t, %v; want 合并 and TRUE, and one", f.Text.Passages, f.Unstored, err)
+	}
+}
+
+func TestCellsThatRepeatToTheLastColumn(t *testing.T) {
+	const rows = 30_000 // column by column, they take a minute
+	sheet := `<spreadsheet><table><table-column/><table-column visibility="collapse" number-columns-repeated="2"/>` +
+		`<table-row><table-cell number-columns-repeated="2"><p>甲</p></table-cell><table-cell><p>隐藏</p></table-cell>` +
+		`<table-cell number-columns-repeated="16380"/><table-cell number-columns-repeated="9"><p>乙</p></table-cell></table-row>` +
+		strings.Repeat(`<table-row number-rows-repeated="2"><table-cell number-columns-repeated="16384"/></table-row>`, rows) + `</table></spreadsheet>`
+
+	doc := etree.NewDocument()
+	if err := doc.ReadFromString(sheet); err != nil {
+		t.Fatal(err)
+	}
+
+	r := &reader{}
+	(&odfReader{reader: r, archive: emptyArchive(), hidden: map[string]bool{}}).walk(&doc.Element, once, false)
+	if want := []string{"甲", "乙"}; !slices.Equal(r.Text.Passages, want) {
+		t.Errorf("passages = %q; want %q", r.Text.Passages, want)
 	}
 }
 

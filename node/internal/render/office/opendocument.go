@@ -160,7 +160,7 @@ func (o *odfReader) walk(e *etree.Element, p presence, inText bool) {
 		if o.spreadsheet {
 			dropAttributes(e, "print-ranges", "print")
 			o.add(attr(e, "name"), optional)
-			if o.sheet(e, p, new([]bool)); o.purpose == Widen {
+			if o.sheet(e, p, new(visibleColumns)); o.purpose == Widen {
 				o.widen(e)
 			}
 			return
@@ -189,9 +189,34 @@ func (o *odfReader) children(e *etree.Element, p presence, inText bool) {
 	}
 }
 
+// maxColumns is the width of a sheet.
+const maxColumns = 1 << 14
+
+// visibleColumns has, for each declared column, how many are visible up to it. Each row may end with a cell that repeats to the last column,
+// so they are not counted one by one.
+type visibleColumns []int
+
+func (v *visibleColumns) add(columns int, hidden bool) {
+	for range min(columns, maxColumns-len(*v)) {
+		count := v.before(len(*v))
+		if !hidden {
+			count++
+		}
+		*v = append(*v, count)
+	}
+}
+
+// before counts those to the left of a column. One that is not declared is visible.
+func (v *visibleColumns) before(column int) int {
+	declared := min(column, len(*v))
+	if declared == 0 {
+		return column
+	}
+	return (*v)[declared-1] + column - declared
+}
+
 // sheet reads the rows and columns of a sheet or of a group of them.
-func (o *odfReader) sheet(group *etree.Element, p presence, hiddenColumns *[]bool) {
-	const maxColumns = 1 << 14
+func (o *odfReader) sheet(group *etree.Element, p presence, visible *visibleColumns) {
 	for _, e := range group.ChildElements() {
 		// The rows that a filter or a collapsed group hides are printed.
 		if e.Tag == "table-row-group" || e.Tag == "table-row" && (attr(e, "visibility") == "filter" || group.Tag == "table-row-group") {
@@ -200,21 +225,20 @@ func (o *odfReader) sheet(group *etree.Element, p presence, hiddenColumns *[]boo
 		hidden := p == optional || e.SelectAttrValue("visibility", "visible") != "visible"
 		switch {
 		case e.Tag == "table-column":
-			*hiddenColumns = append(*hiddenColumns, slices.Repeat([]bool{hidden}, min(repeats(e, "columns"), maxColumns-len(*hiddenColumns)))...)
+			visible.add(repeats(e, "columns"), hidden)
 		case e.Tag == "table-row":
 			column := 0
 			for _, cell := range e.ChildElements() {
-				times := 0
-				for end := min(column+repeats(cell, "columns"), maxColumns); column < end; column++ {
-					if !hidden && (column >= len(*hiddenColumns) || !(*hiddenColumns)[column]) {
-						times += repeats(e, "rows")
-					}
+				times, end := 0, column+min(repeats(cell, "columns"), maxColumns-column)
+				if !hidden {
+					times = (visible.before(end) - visible.before(column)) * repeats(e, "rows")
 				}
 				o.cell(cell, times)
+				column = end
 			}
 		case strings.HasPrefix(e.Tag, "table-"):
 			o.Text.Repeats = o.Text.Repeats || strings.HasPrefix(e.Tag, "table-header-")
-			o.sheet(e, p, hiddenColumns)
+			o.sheet(e, p, visible)
 		default:
 			o.other(func() { o.walk(e, p, false) })
 		}
