@@ -84,6 +84,9 @@ func TestLoadTimeStamps(t *testing.T) {
 func TestLoadRefuses(t *testing.T) {
 	for _, tt := range []struct{ name, give, want string }{
 		{"unknown key", "data_dir: d\ncentre: \"330102\"\npear: 1\n", `unknown key "pear"`},
+		{"a tab before a key", "data_dir: d\npeer:\n\tlisten: :1\n", "spaces instead of tabs"},
+		{"a tab after a value", "data_dir: d\n\tcentre: 1\n", "spaces instead of tabs"},
+		{"a backslash in double quotes", "data_dir: \"D:\\data\"\n", "single quotes"},
 		{"no data directory", "centre: \"330102\"\n", "data_dir is empty"},
 		{"code of five digits", "data_dir: d\ncentre: \"33010\"\n", "six-digit"},
 		{"address without port", "data_dir: d\ncentre: \"330102\"\npeer:\n  listen: localhost\n", "peer.listen"},

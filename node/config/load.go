@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/node/internal/host/datadisk"
+	"dengbei/node/status/message"
 	"dengbei/registry/text/typed"
 )
 
@@ -90,7 +91,7 @@ func (c *Config) parse() error {
 		if err := documents.Decode(&doc); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
-			return invalid("", "%v", err)
+			return fmt.Errorf("%w: %w", ErrInvalid, message.ExplainYAML(err))
 		}
 		if err := c.take("", doc.Content[0], reflect.ValueOf(c).Elem(), ""); err != nil {
 			return err

@@ -157,15 +157,10 @@ func parse(b []byte) (*Config, error) {
 		narrowed, _ := typed.YAML(b)
 		c, err = parseUTF8([]byte(narrowed))
 	}
-	switch {
-	case errors.Is(err, io.EOF):
+	if errors.Is(err, io.EOF) {
 		return nil, message.New("agent.empty")
-	case err != nil && (strings.Contains(err.Error(), "escape") || strings.Contains(err.Error(), "hexdecimal")): // as the library spells it
-		return nil, message.New("agent.backslash").Wrap(err)
-	case err != nil && strings.Contains(err.Error(), "cannot start any token"):
-		return nil, message.New("agent.tab").Wrap(err)
 	}
-	return c, err
+	return c, message.ExplainYAML(err)
 }
 
 func parseUTF8(b []byte) (*Config, error) {

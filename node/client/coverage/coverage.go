@@ -16,6 +16,7 @@ import (
 
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // Example is a file of targets.
@@ -54,7 +55,7 @@ func parse(text []byte) (all []*nodepb.Target, _ error) {
 	}
 	var raw map[string]any
 	if err := yaml.Unmarshal(text, &raw); err != nil {
-		return nil, err
+		return nil, message.ExplainYAML(err)
 	}
 	plain, err := json.Marshal(raw)
 	if err != nil {

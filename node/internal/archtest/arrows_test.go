@@ -121,7 +121,7 @@ func arrows() map[string][]string {
 		"node/consensus/logstore": {"node/durable"},
 
 		"node/status/alarm":           {"node/durable", "registry/papers/page"},
-		"node/config":                 {"registry/text/typed", "node/status/alarm", "node/internal/host/datadisk", "registry/text/locale", "registry/papers/page"}, // rules name their words
+		"node/config":                 {"registry/text/typed", "node/status/alarm", "node/status/message", "node/internal/host/datadisk", "registry/text/locale", "registry/papers/page"}, // rules name their words
 		"node/internal/host/notify":   {"node/status/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/papers/page", "registry/text/typed"},
 		"node/internal/admin/metrics": {"node/officer/access", "node/status/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/client/doctor": {"node/status/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/version", "registry",
@@ -131,7 +131,7 @@ func arrows() map[string][]string {
 		"node/status/message":        {"registry/life", "registry/text/locale"},
 		"node/status/cadence":        {},
 		"node/client/sheet":          {"node/use", "node/logbook", "registry/text/typed", "node/nodepb", "node/rpc", "registry", "registry/inspection/delivery"},
-		"node/client/coverage":       {"node/nodepb"},
+		"node/client/coverage":       {"node/nodepb", "node/status/message"},
 		"node/client/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/papers/form", "registry/inspection/fournature", "registry/inspection/transfer",
 			"registry/papers/appraisal", "registry/papers/page", "registry/item", "node/rpc", "node/internal/host/beijing",

@@ -87,6 +87,10 @@ func checkSource(t *testing.T, path, source string) (used, faults []string) {
 			switch types.ExprString(n.Fun) {
 			case "message.New":
 				use(english, n.Args)
+			case "New":
+				if file.Name.Name == "message" {
+					use(english, n.Args)
+				}
 			case "message.Worded", "Worded":
 				use(chinese, n.Args[1:])
 			case "add", "call.Remind":

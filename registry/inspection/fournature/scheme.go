@@ -79,6 +79,9 @@ func parseYAML(b []byte, v any) error {
 	dec := yaml.NewDecoder(strings.NewReader(text))
 	dec.KnownFields(true)
 	if err := dec.Decode(v); err != nil {
+		if strings.Contains(err.Error(), "cannot start any token") { // all that the parser says of a tab
+			return fmt.Errorf("indent with spaces instead of tabs, and put a value that begins with a sign in single quotes: %w", err)
+		}
 		return err
 	}
 	if err := dec.Decode(new(yaml.Node)); err != io.EOF {

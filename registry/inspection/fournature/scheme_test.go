@@ -2,6 +2,7 @@ package fournature
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"dengbei/registry/intake"
@@ -29,4 +30,10 @@ func FuzzSchemes(f *testing.F) {
 			t.Errorf("a metadata scheme: %v", err)
 		}
 	})
+}
+
+func TestATabInASchemeIsNamed(t *testing.T) {
+	if _, err := ParseScheme([]byte("blocking:\n\t- 1-1\n")); err == nil || !strings.Contains(err.Error(), "tabs") {
+		t.Errorf("ParseScheme = %v; want advice on tabs", err)
+	}
 }
