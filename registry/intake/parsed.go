@@ -33,6 +33,7 @@ func asParsed(s *Submission) *Submission {
 	for i := range c.Records {
 		r := &c.Records[i]
 		r.Secrecy, r.Metadata, r.BasicCatalogue = cmp.Or(r.Secrecy, SecrecyPublic), append([]Element(nil), r.Metadata...), false
+		r.EarlierRules = false
 		for j := range r.Files {
 			r.Files[j].ModTime = describedTime(r.Files[j].ModTime)
 		}

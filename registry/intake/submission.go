@@ -56,6 +56,9 @@ type Record struct {
 
 	// BasicCatalogue marks a stored record that was registered under the basic rules for catalogues, by which it is read again. It is not content.
 	BasicCatalogue bool `json:"-"`
+	// EarlierRules marks a stored record of a release up to 0.6: its system files are items, and the names in its container were decoded
+	// together. It is not content.
+	EarlierRules bool `json:"-"`
 }
 
 // Opening opinions.

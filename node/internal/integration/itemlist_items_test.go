@@ -62,6 +62,8 @@ func TestItemsAreWhatTheDeliveryDescribes(t *testing.T) {
 		}},
 		{"a plain folder", "", plain, []string{"通知|||30|通知.txt", "名单|||30|附件/名单.txt"}},
 		{"a plain folder in a ZIP file", "zip", servicetest.Zipped(t, plain), []string{"通知|||30|移交.zip/通知.txt", "名单|||30|移交.zip/附件/名单.txt"}},
+		{"system files in a folder", "", map[string]string{"通知.txt": "一", "Thumbs.db": "图", "附件/~$名单.docx": "锁"}, []string{"通知|||30|通知.txt"}},
+		{"nothing but a system file", "", map[string]string{"desktop.ini": "图"}, []string{"nothing but a system file|||30|desktop.ini"}},
 		{"one file", "", map[string]string{"a.txt": "三"}, []string{"one file|||30|a.txt"}},
 	}
 	var all []*registrypb.Record

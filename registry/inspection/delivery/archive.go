@@ -44,9 +44,11 @@ func (r *reading) spool(outer string, named unpack.Kind, at io.ReaderAt, size in
 	var quiet reading // copies without reporting progress
 	var unpacked int64
 	var refused []unpack.Member // noted at the end: an archive that is no package has no faults
+	var guessed []unpack.Path   // likewise
 	var failed error            // of the spool
 	err := unpack.Walk(kind, watched, size, func(m unpack.Member) error {
-		m.Name = unpack.CleanName(m.Name)
+		m.Path = r.memberPath(m.Name, m.Path)
+		m.Name = m.Path.Text
 		if unpacked += min(max(m.SizeBytes, 0), 1<<60); unpacked > room {
 			return errBomb
 		}
@@ -75,12 +77,18 @@ func (r *reading) spool(outer string, named unpack.Kind, at io.ReaderAt, size in
 			}
 		}
 		all = append(all, p)
+		if m.Path.Guessed != "" {
+			guessed = append(guessed, m.Path)
+		}
 		return r.ctx.Err()
 	})
 	switch err = cmp.Or(r.ctx.Err(), watched.err, failed, err); {
 	case err == nil:
 		for _, m := range refused {
 			r.keep(m.Name, m.Mode, m.SizeBytes == 0)
+		}
+		for _, p := range guessed {
+			r.noteGuess(p)
 		}
 		return all, from, nil
 	case r.ctx.Err() != nil, watched.err != nil, failed != nil, errors.Is(err, unpack.ErrUnsupported), errors.Is(err, unpack.ErrLimit):
@@ -156,7 +164,7 @@ func (r *reading) archiveKind(i int) unpack.Kind {
 // be had. The closer ends it.
 func (r *reading) openArchive(i int, kind string) (*reading, io.Closer, error) {
 	inner := newReading(r.ctx, Tree{Files: r.files[i : i+1], Open: func(string) (io.ReadCloser, error) { return r.openSeekable(i) }}, r.opt)
-	inner.opt.Progress = nil
+	inner.opt.Progress, inner.tree.EarlierNames = nil, r.tree.EarlierNames
 	end, err := inner.unpack(kind)
 	if errors.Is(err, errSpool) {
 		return inner, io.NopCloser(nil), nil

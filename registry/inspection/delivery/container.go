@@ -3,10 +3,8 @@ package delivery
 import (
 	"archive/tar"
 	"archive/zip"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"path"
@@ -15,8 +13,6 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"dengbei/registry/intake"
 	"dengbei/registry/internal/clip"
@@ -105,7 +101,7 @@ func (r *reading) fill(all []packed, at io.ReaderAt) {
 	for i := range kept {
 		files[i] = kept[i].file
 	}
-	r.tree = Tree{Files: files, Open: func(p string) (io.ReadCloser, error) {
+	r.tree = Tree{Files: files, EarlierNames: r.tree.EarlierNames, Open: func(p string) (io.ReadCloser, error) {
 		i, ok := slices.BinarySearchFunc(kept, p, func(e packed, p string) int { return strings.Compare(e.file.Path, p) })
 		if !ok {
 			return nil, fs.ErrNotExist
@@ -169,6 +165,10 @@ func (r *reading) keep(name string, mode fs.FileMode, empty bool) bool {
 	if name == "" && empty { // the folder itself, as "./"
 		return false
 	}
+	if !utf8.ValidString(name) {
+		r.fail("container_encoding", name, "name", strconv.Quote(clip.Text(name)))
+		return false
+	}
 	if intake.CheckPath(strings.TrimSuffix(name, "/")) != nil {
 		r.fail("container_path", name, "name", strconv.Quote(clip.Text(name)))
 		return false
@@ -197,17 +197,18 @@ func (r *reading) zip(outer string, at io.ReaderAt, size int64) ([]packed, error
 		r.fail("container_damaged", outer)
 		return nil, nil
 	}
-	local := localNames(z.File)
+	paths := r.zipPaths(z.File)
 	var (
 		all              []packed
 		stored, unpacked uint64
 	)
-	for _, f := range z.File {
-		name := unpack.CleanName(zipName(f, local))
+	for i, f := range z.File {
+		name := paths[i].Text
 		const nothing = 5 // bytes that it takes to pack none
 		if !r.keep(name, f.Mode(), f.UncompressedSize64 == 0 && f.CompressedSize64 <= nothing) {
 			continue
 		}
+		r.noteGuess(paths[i])
 		stored += f.CompressedSize64
 		unpacked += min(f.UncompressedSize64, 1<<50)
 		switch {
@@ -228,49 +229,6 @@ func (r *reading) zip(outer string, at io.ReaderAt, size int64) ([]packed, error
 		}
 	}
 	return all, nil
-}
-
-// localNames reports whether names without a mark of UTF-8 are in GB18030, as Windows writes them in China. One decision for all of a file:
-// a short name alone can be read both ways.
-func localNames(files []*zip.File) bool {
-	long := false
-	for _, f := range files {
-		if f.Flags&0x800 != 0 {
-			continue
-		}
-		if !utf8.ValidString(f.Name) {
-			return true
-		}
-		long = long || strings.ContainsFunc(f.Name, func(c rune) bool { return c >= 0x800 })
-	}
-	return !long
-}
-
-// zipName returns the name of an entry in UTF-8: from the Unicode Path field (APPNOTE 4.6.9) if it belongs to the name, else by its flag.
-func zipName(f *zip.File, local bool) string {
-	for b := f.Extra; len(b) >= 4; {
-		id, n := binary.LittleEndian.Uint16(b), int(binary.LittleEndian.Uint16(b[2:]))
-		if b = b[4:]; n > len(b) {
-			break
-		}
-		if id == 0x7075 && n > 5 && b[0] == 1 && binary.LittleEndian.Uint32(b[1:]) == crc32.ChecksumIEEE([]byte(f.Name)) {
-			return string(b[5:n])
-		}
-		b = b[n:]
-	}
-	if f.Flags&0x800 == 0 && local {
-		return fromLocal(f.Name)
-	}
-	return f.Name
-}
-
-// fromLocal decodes a name in GB18030; one that is none stays as it is.
-func fromLocal(name string) string {
-	s, err := simplifiedchinese.GB18030.NewDecoder().String(name)
-	if err != nil || strings.Contains(s, "\uFFFD") {
-		return name
-	}
-	return s
 }
 
 // tar lists a TAR file.
@@ -300,13 +258,15 @@ func (r *reading) tar(outer string, at io.ReaderAt, size int64) ([]packed, error
 			r.fail("container_many", outer, "limit", strconv.Itoa(intake.MaxFiles))
 			return nil, nil
 		}
-		name, mode := unpack.CleanName(h.Name), h.FileInfo().Mode()
+		decoded := r.memberPath(h.Name, unpack.DecodePath(h.Name))
+		name, mode := decoded.Text, h.FileInfo().Mode()
 		if h.Typeflag == tar.TypeLink {
 			mode |= fs.ModeSymlink
 		}
 		if h.Typeflag == tar.TypeXGlobalHeader || !r.keep(name, mode, h.Size == 0) {
 			continue
 		}
+		r.noteGuess(decoded)
 		if h.Typeflag != tar.TypeReg || h.PAXRecords["GNU.sparse.major"] != "" || h.PAXRecords["GNU.sparse.map"] != "" {
 			r.fail("container_method", name, "method", strconv.Quote(string(h.Typeflag)))
 			continue

@@ -41,6 +41,13 @@ type Tree struct {
 	Open func(path string) (io.ReadCloser, error)
 	// Searched, if set, is shared by readings of the same files, which must not be concurrent.
 	Searched *Searched
+	// EarlierNames decodes the names in a container as releases up to 0.6 did, so that the members of their records keep their paths.
+	EarlierNames bool
+}
+
+// TreeOf returns the files of a record, which are read by the rules of its registration.
+func TreeOf(r *intake.Record, open func(path string) (io.ReadCloser, error)) Tree {
+	return Tree{Files: r.Files, Open: open, EarlierNames: r.EarlierRules}
 }
 
 // Options tunes [Read]. The zero value recognises the form.
@@ -138,10 +145,10 @@ func Read(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 }
 
 // ReadAsRelease05 is [Read] with a mapping as releases up to 0.5 described it: only in [FormTable] and [FormCatalogue], and as it is spelled.
-// Cells are decoded as they were then. That gives the ID under which they registered the package.
+// Cells and names are decoded as they were then. That gives the ID under which they registered the package.
 func ReadAsRelease05(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 	r := newReading(ctx, t, opt)
-	r.opt.AnyCase, r.asRelease05 = false, true
+	r.opt.AnyCase, r.asRelease05, r.tree.EarlierNames = false, true, true
 	return r.run()
 }
 

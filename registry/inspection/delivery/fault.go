@@ -50,7 +50,7 @@ func (f *Fault) Text(lang string) string {
 // programs.
 func (f *Fault) Bars() bool {
 	switch f.Code {
-	case "item_classified", "container_path", "container_link", "container_bomb", "container_many", "bag_path_unsafe", "xml_dtd":
+	case "item_classified", "container_path", "container_encoding", "container_link", "container_bomb", "container_many", "bag_path_unsafe", "xml_dtd":
 		return f.Fail
 	default:
 		return false
@@ -195,6 +195,8 @@ var rules = map[string]rule{
 	"container_method":    {"3-8", ""},
 	"container_nested":    {"3-8", ""},
 	"container_path":      {"X-7", ""},
+	"container_encoding":  {"X-7", ""},
+	"container_guessed":   {"X-7", ""},
 	"container_link":      {"X-7", ""},
 	"container_folder":    {"3-7", ""},
 	"container_twice":     {"X-7", ""},

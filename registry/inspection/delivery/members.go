@@ -16,6 +16,6 @@ func WalkArchive(r io.ReaderAt, sizeBytes int64, visit func(name string, content
 		if !m.Mode.IsRegular() {
 			return nil
 		}
-		return visit(unpack.CleanName(m.Name), m.Content)
+		return visit(m.Path.Text, m.Content)
 	})
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "16"
+const version = "17"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
@@ -129,7 +129,7 @@ func Inside(ctx context.Context, t delivery.Tree, form string, visit func(fourna
 }
 
 func tree(ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error)) delivery.Tree {
-	return delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) { return open(ordinal, path) }}
+	return delivery.TreeOf(r, func(path string) (io.ReadCloser, error) { return open(ordinal, path) })
 }
 
 // of reads one record, and counts its items. kept counts the faults of all records, by item and result: a report lists so many, and there may be a hundred thousand records.

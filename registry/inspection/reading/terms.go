@@ -21,7 +21,7 @@ func Terms(ctx context.Context, r *intake.Record, open func(path string) (io.Rea
 		unknown     = stated == typed.AfterEvent || stated == typed.Ambiguous
 		permanent   = own.Retention == intake.Permanent
 	)
-	found, err := delivery.Read(ctx, delivery.Tree{Files: r.Files, Open: open}, delivery.Options{
+	found, err := delivery.Read(ctx, delivery.TreeOf(r, open), delivery.Options{
 		Form: r.Form, Columns: delivery.Columns(r.Metadata), Basic: r.BasicCatalogue, Skim: true,
 		Item: func(it *delivery.Item) error {
 			f := it.Fields()

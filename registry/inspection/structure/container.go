@@ -70,7 +70,7 @@ func (x *examiner) members(f File, walk func(visit func(unpack.Member) error) er
 	var found memberRemarks
 	var spool unpack.Spool
 	err := walk(func(m unpack.Member) error {
-		name := unpack.CleanName(m.Name)
+		name := m.Path.Text
 		if f.Package || !m.Mode.IsRegular() {
 			return x.unpack(m, io.Discard)
 		}
@@ -91,7 +91,7 @@ func (x *examiner) members(f File, walk func(visit func(unpack.Member) error) er
 
 // member examines one member of f like a file of its own.
 func (x *examiner) member(f File, m unpack.Member, spool *unpack.Spool) ([]Remark, error) {
-	inner := File{Name: m.Name, Roots: f.Roots}
+	inner := File{Name: m.Path.Text, Roots: f.Roots}
 	if section, ok := m.Content.(*io.SectionReader); ok {
 		if err := x.take(m.SizeBytes); err != nil {
 			return nil, err

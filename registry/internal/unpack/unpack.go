@@ -52,6 +52,7 @@ var (
 // Member is one entry of an archive.
 type Member struct {
 	Name      string // as stored; see [CleanName]
+	Path      Path   // Name, decoded
 	SizeBytes int64  // -1 if the archive does not say
 	Mode      fs.FileMode
 	ModTime   time.Time
@@ -128,7 +129,10 @@ func Walk(kind Kind, at io.ReaderAt, size int64, visit func(Member) error) (err 
 	case Tar:
 		return walkTar(file, counted)
 	case SevenZip:
-		return walkSevenZip(file, counted)
+		return walkSevenZip(file, func(m Member) error {
+			m.Path.Text = withSlashes(m.Name) // the format has only Unicode
+			return counted(m)
+		})
 	case RAR:
 		return walkRAR(file, counted)
 	case ISO:
@@ -138,12 +142,15 @@ func Walk(kind Kind, at io.ReaderAt, size int64, visit func(Member) error) (err 
 	}
 }
 
-// counting bounds the members that visit gets, and turns the panics of their decoders into errors.
+// counting bounds the members that visit gets, decodes their names, and turns the panics of their decoders into errors.
 func counting(visit func(Member) error) func(Member) error {
 	members := 0
 	return func(m Member) error {
 		if members++; members > MaxMembers {
 			return ErrLimit
+		}
+		if m.Path == (Path{}) {
+			m.Path = DecodePath(m.Name)
 		}
 		if _, plain := m.Content.(*io.SectionReader); !plain {
 			m.Content = recovering{m.Content}
@@ -173,6 +180,10 @@ func CleanName(name string) string {
 			name = s
 		}
 	}
+	return withSlashes(name)
+}
+
+func withSlashes(name string) string {
 	name = strings.ReplaceAll(name, `\`, "/")
 	for strings.Contains(name, "/./") {
 		name = strings.ReplaceAll(name, "/./", "/")

@@ -131,7 +131,8 @@ func (l *Limited) ReadAt(b []byte, off int64) (int, error) {
 
 // WalkZip is [Walk] for an open ZIP file of size bytes.
 func WalkZip(z *zip.Reader, size int64, visit func(Member) error) error {
-	for _, f := range z.File {
+	paths := ZipPaths(z.File)
+	for i, f := range z.File {
 		switch {
 		case f.Flags&1 != 0:
 			return ErrEncrypted
@@ -144,7 +145,7 @@ func WalkZip(z *zip.Reader, size int64, visit func(Member) error) error {
 		if err != nil {
 			return err
 		}
-		err = visit(Member{Name: f.Name, SizeBytes: int64(min(f.UncompressedSize64, math.MaxInt64)), Mode: f.Mode(), ModTime: f.Modified, Content: r})
+		err = visit(Member{Name: f.Name, Path: paths[i], SizeBytes: int64(min(f.UncompressedSize64, math.MaxInt64)), Mode: f.Mode(), ModTime: f.Modified, Content: r})
 		r.Close()
 		if err != nil {
 			return err

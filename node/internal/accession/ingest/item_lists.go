@@ -21,8 +21,13 @@ func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Acce
 		if !stored[snapshotpath.Bag(a.ID, i)] {
 			continue
 		}
+		rec := a.Sub.Records[i]
+		if sealed, isRegistered := a.sealed[i]; isRegistered { // its items keep their numbers
+			sealed.SetRules(&rec)
+		}
+
 		open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, i, path) }
-		f, err := spool.Add(ctx, snapshotpath.ItemList(a.ID.Bytes(), i), d.originOf(a.Sub), &a.Sub.Records[i], open)
+		f, err := spool.Add(ctx, snapshotpath.ItemList(a.ID.Bytes(), i), d.originOf(a.Sub), &rec, open)
 		if err != nil {
 			d.log.Warn("the items of a record are listed later", "submission", a.ID.Hex(), "err", err)
 			continue

@@ -109,6 +109,7 @@ type Accepted struct {
 
 	// Made by prepare:
 	keys    *keyring.SigningKeys                           // that sign its decisions
+	sealed  map[int]keyring.Hidden                         // by ordinal, of the records that are stored again
 	Bodies  []digest.Digest                                // documents that belong to it
 	Command func(*registrypb.Manifest) *registrypb.Command // registers it under a backup; nil if there is nothing to register
 }

@@ -12,6 +12,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -29,6 +30,7 @@ func (d *Pipeline) prepareAgain(ctx context.Context, own *storage.Repository, a 
 	}
 	var bags []storage.Bag
 	whole := true
+	a.sealed = map[int]keyring.Hidden{}
 	for i, rec := range records {
 		if registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0 { // it would move to a snapshot without its bag
 			return nil, storage.NotDestroyed(rec)
@@ -38,6 +40,9 @@ func (d *Pipeline) prepareAgain(ctx context.Context, own *storage.Repository, a 
 		}
 		bag, err := d.SameBag(a, rec)
 		if err != nil {
+			return nil, message.New("about.record", "record", fmt.Sprint(i)).Wrap(err)
+		}
+		if a.sealed[i], err = d.keys.OpenHidden(rec.GetContent().GetSealed()); err != nil {
 			return nil, message.New("about.record", "record", fmt.Sprint(i)).Wrap(err)
 		}
 		bags = append(bags, d.bag(ctx, a, i, bag))

@@ -25,7 +25,7 @@ func describe(ctx context.Context, rec *intake.Record, tree delivery.Tree, put f
 // Survey gives visit the items that a record will have, without reading the members of a container for their digests.
 func Survey(ctx context.Context, rec *intake.Record, origin Origin, open func(path string) (io.ReadCloser, error), visit func(*item.Item)) error {
 	listed := func(_ context.Context, inner delivery.Tree) ([]intake.File, error) { return inner.Files, nil }
-	return describeWith(ctx, rec, delivery.Tree{Files: rec.Files, Open: open}, listed, func(it, _ *item.Item) error {
+	return describeWith(ctx, rec, delivery.TreeOf(rec, open), listed, func(it, _ *item.Item) error {
 		it.Fonds = origin.fondsOf(it)
 		visit(it)
 		return nil
@@ -138,12 +138,19 @@ func (d *describer) described(from *delivery.Item) error {
 	return d.add(it, own.Title != "")
 }
 
-// rest takes the files that belong to no item. They are the items if the delivery describes none.
+// rest takes the files that belong to no item. They are the items if the delivery describes none, except for system files.
 func (d *describer) rest() error {
 	isBag := strings.HasPrefix(d.record.Form, delivery.FormBag)
+	isPayload := func(name string) bool { return !isBag || inBagPayload(name) }
+
+	// A record that has nothing but system files was submitted for their sake.
+	hasDocument := slices.ContainsFunc(d.files, func(f intake.File) bool { return isPayload(f.Path) && !intake.IsSystemFile(f.Path) })
+	omitsSystemFiles := hasDocument && !d.record.EarlierRules
+
 	for i := range d.files {
 		name := d.files[i].Path
-		accompanying := d.items > 0 || isBag && !inBagPayload(name)
+		isLitter := omitsSystemFiles && intake.IsSystemFile(name)
+		accompanying := d.items > 0 || !isPayload(name) || isLitter
 		if d.taken[i] || accompanying && d.container == "" { // the record's own manifests have it
 			continue
 		}

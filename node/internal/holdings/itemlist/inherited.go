@@ -180,7 +180,7 @@ func (l *Lists) readInheritingRows(ctx context.Context, rec *registrypb.Record) 
 		return nil, err
 	}
 
-	rows, tree := inheritingRows{}, delivery.Tree{Files: r.Files, Open: open}
+	rows, tree := inheritingRows{}, delivery.TreeOf(r, open)
 	_, err = delivery.Read(ctx, tree, delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Skim: true, Listed: true, Item: rows.add})
 	if err == nil && isPackedTree(r.Metadata) { // its XML has no more than those releases read
 		err = visitPackedCatalogue(ctx, tree, rows.add)

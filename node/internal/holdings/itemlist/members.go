@@ -55,7 +55,7 @@ func MemberDigests(ctx context.Context, rec *registrypb.Record, bag *storedbag.R
 	all = nil // the record is older than item lists, or its list is lost
 	record, open, err := Submitted(ctx, bag)
 	if err == nil {
-		err = describe(ctx, record, delivery.Tree{Files: record.Files, Open: open}, add)
+		err = describe(ctx, record, delivery.TreeOf(record, open), add)
 	}
 	return all, err
 }

@@ -13,7 +13,7 @@ import (
 
 // Preview is [Survey] with the digests of all files, for which it reads the members of a container.
 func Preview(ctx context.Context, rec *intake.Record, origin Origin, open func(path string) (io.ReadCloser, error), visit func(*item.Item)) error {
-	return describe(ctx, rec, delivery.Tree{Files: rec.Files, Open: open}, func(it, _ *item.Item) error {
+	return describe(ctx, rec, delivery.TreeOf(rec, open), func(it, _ *item.Item) error {
 		it.Fonds = origin.fondsOf(it)
 		visit(it)
 		return nil

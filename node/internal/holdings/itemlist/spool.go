@@ -33,7 +33,7 @@ func (s *Spool) Add(ctx context.Context, path string, origin Origin, rec *intake
 	}
 	out := io.NewOffsetWriter(s.file, s.size)
 	w := bufio.NewWriter(out)
-	err = describe(ctx, rec, delivery.Tree{Files: rec.Files, Open: open}, func(it, shown *item.Item) error {
+	err = describe(ctx, rec, delivery.TreeOf(rec, open), func(it, shown *item.Item) error {
 		it.Fonds = origin.fondsOf(it)
 		if shown != nil {
 			shown.Fonds = it.Fonds

@@ -84,7 +84,7 @@ func (l *Lists) statesTermCode(ctx context.Context, rec *registrypb.Record) (boo
 
 	found := rec.GetImport() == nil && OwnFields(r.Metadata).TermCode // an import's plan has asked about that number
 	if !found && r.Form != "" {
-		found, err = itemsStateTermCode(ctx, r, delivery.Tree{Files: r.Files, Open: open})
+		found, err = itemsStateTermCode(ctx, r, delivery.TreeOf(r, open))
 	}
 	if ctx.Err() != nil {
 		return false, ctx.Err()

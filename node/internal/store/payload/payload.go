@@ -53,6 +53,8 @@ type Files struct {
 	tempDir string
 	open    func(name string) (*File, error) // fs.ErrNotExist for a folder too
 	inner   *container                       // the last one that was used
+
+	earlierNames bool // see [delivery.Tree.EarlierNames]
 }
 
 // container is an open file with files inside it.
@@ -108,12 +110,13 @@ func (f *Files) enter(name string, outer *File) error {
 		Open: func(string) (io.ReadCloser, error) {
 			return &File{SectionReader: io.NewSectionReader(outer, 0, outer.Size())}, nil
 		},
+		EarlierNames: f.earlierNames,
 	}
 	members, end, err := delivery.Inside(f.ctx, tree, "")
 	if err != nil {
 		return errors.Join(err, outer.Close())
 	}
-	inner := &Files{MaxUnpackedBytes: f.MaxUnpackedBytes, ctx: f.ctx, tempDir: f.tempDir}
+	inner := &Files{MaxUnpackedBytes: f.MaxUnpackedBytes, ctx: f.ctx, tempDir: f.tempDir, earlierNames: f.earlierNames}
 	if members.Open == nil {
 		inner.open = func(member string) (*File, error) { return f.embedded(tree, name+"/"+member) }
 	} else {

@@ -23,7 +23,7 @@ const maxFolders = 64
 // Stored returns the files of a registered record. They can be read until ctx ends. Large members are unpacked below tempDir.
 func Stored(ctx context.Context, bag *storedbag.RegisteredBag, tempDir string) *Files {
 	s := &stored{ctx: ctx, bag: bag, folders: map[string]*repository.Tree{}}
-	return &Files{ctx: ctx, tempDir: tempDir, open: s.open}
+	return &Files{ctx: ctx, tempDir: tempDir, open: s.open, earlierNames: bag.Hidden.HasEarlierRules()}
 }
 
 type stored struct {

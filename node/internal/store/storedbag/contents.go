@@ -90,7 +90,7 @@ func (b *RegisteredBag) Contents(ctx context.Context, open func(*repository.Node
 		return nil, err
 	}
 	c.Record = intake.Record{Title: about.Title, Opening: about.Opening, Secrecy: about.Secrecy, Metadata: about.Metadata, Form: b.Hidden.Fields[keyring.SealedPackage]}
-	c.Record.BasicCatalogue = b.Hidden.Fields[keyring.SealedRules] == ""
+	b.Hidden.SetRules(&c.Record)
 	for _, full := range intake.ParseNames(names.Bytes()) { // catalogues and manifests know files by their full names
 		if f := files[intake.StoredPath(full)]; f != nil {
 			f.Path = full

@@ -249,7 +249,7 @@ const (
 	SealedFormed    = "formed"
 	SealedRetention = "retention"
 	SealedByItem    = "by_item" // says that the two above were computed from the record's items
-	SealedRules     = "rules"   // the rules by which its catalogue was read; none for the basic ones
+	SealedRules     = "rules"   // by which its items were found; see [Hidden.SetRules]
 	SealedDigitised = "digitised"
 	SealedConverts  = "converts" // number of the record whose content it has in other formats
 	SealedPackage   = "package"  // the form in which the record was handed in; none for a plain folder
@@ -261,6 +261,23 @@ const (
 	TermsWithoutCodes = "2"
 	TermsUnchecked    = "1"
 )
+
+// Values of [SealedRules]. Releases up to 0.2 wrote none, and those up to 0.6 none for a plain folder.
+const (
+	specialCatalogueRules = "2"
+	presentRules          = "3"
+)
+
+// HasEarlierRules reports a record that is read with [intake.Record.EarlierRules].
+func (h Hidden) HasEarlierRules() bool {
+	rules := h.Fields[SealedRules]
+	return rules == "" || rules == specialCatalogueRules
+}
+
+// SetRules has rec read by the rules under which it was registered, so that it gives the same items and paths.
+func (h Hidden) SetRules(rec *intake.Record) {
+	rec.BasicCatalogue, rec.EarlierRules = h.Fields[SealedRules] == "", h.HasEarlierRules()
+}
 
 // SealTerms adds what the catalogue computes deadlines from to what is sealed with a record.
 func (h Hidden) SealTerms(rec *intake.Record, t intake.Terms) {
@@ -276,8 +293,9 @@ func (h Hidden) SealTerms(rec *intake.Record, t intake.Terms) {
 		h.Fields[SealedDigitised] = "1"
 	}
 	if rec.Form != "" {
-		h.Fields[SealedPackage], h.Fields[SealedRules] = rec.Form, "2"
+		h.Fields[SealedPackage] = rec.Form
 	}
+	h.Fields[SealedRules] = presentRules
 	if rec.Converts != "" {
 		h.Fields[SealedConverts] = rec.Converts
 	}
