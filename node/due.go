@@ -87,7 +87,8 @@ func (n *Node) ownReminders(ctx context.Context, now time.Time) []*nodepb.DueIte
 func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*nodepb.DueItem {
 	sv := &n.services
 	items := slices.Concat(sv.Ingest.DueSubmissions(ctx), n.orFailure(sv.Preservation.DueSuspects(ctx)), sv.Superior.Due(ctx),
-		n.dualControl.Due(ctx, now), n.orFailure(sv.Purge.Due(ctx)), n.orFailure(sv.Retrieval.DueApproved(ctx, now)), sv.Offline.Due())
+		n.dualControl.Due(ctx, now), n.orFailure(sv.Purge.Due(ctx)), n.orFailure(sv.Retrieval.DueApproved(ctx, now)), sv.Offline.Due(),
+		n.orFailure(sv.Retrieval.DueUnread(ctx)))
 	items = slices.Concat(items, n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Search.Due(ctx)), sv.Imports.Due(), n.orFailure(sv.Decisions.Due()),
 		sv.Readiness.Due(ctx), n.orFailure(sv.Loss.Due()), n.orFailure(n.base.Outbox.Due()), n.orFailure(sv.Successors.Due()), sv.Witnessing.DueOnlyHere())
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Units.DueDeliveries(ctx, now) }

@@ -121,7 +121,11 @@ func TestARedrawnItemNeedsNewDecisions(t *testing.T) {
 			t.Errorf("%s: %v; want the reason, and the new ID", what, err)
 		}
 	}
-	must(t, errorOf(p.download(c.staff, c.approvedRequest(c.id(1)))))
+
+	after := c.approvedRequest(c.id(1))
+	c.wantUnread("the new pictures, without OCR", errorOf(p.download(c.staff, after)))
+	c.release(c.staff, after, present)
+	must(t, errorOf(p.download(c.staff, after)))
 }
 
 func TestAnOldIDCorrectsAndConvertsItsOwnItem(t *testing.T) {

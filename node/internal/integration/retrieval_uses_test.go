@@ -172,6 +172,7 @@ func TestUseThroughAnOfficer(t *testing.T) {
 		Id: "330000/jia", Version: 1, Change: registry.UnitEntered, Authority: "330000", Name: "甲局", Fonds: "J001", Scope: string(registry.GovUnit),
 		FromMillis: time.Now().UnixMilli(), NamedFromMillis: time.Now().UnixMilli(), Sealed: []byte("sealed"),
 	}}}})
+	c.ListItems(t)
 	c.Catalogued(t)
 	ask := func(what *nodepb.Selection) *nodepb.Use {
 		t.Helper()

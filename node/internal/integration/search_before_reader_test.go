@@ -56,9 +56,9 @@ func TestPagesAreSearchedBeforeAReaderGetsThem(t *testing.T) {
 		}
 
 		c.Indexed(t, ocr.Service)
-		must(t, give(c, c.id(2)))
-		must(t, give(c, c.id(2)))
-		wantEqual(t, "pages read for a "+way, ocr.Pages, 6)
+		must(t, give(c, c.id(3)))
+		must(t, give(c, c.id(3)))
+		wantEqual(t, "pages read for a "+way, ocr.Pages, 4)
 	}
 }
 

@@ -324,6 +324,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Reviews: func(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
 			return s.Openings.Reviews(ctx, rec)
 		},
+		Released: func(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+			return s.Openings.Released(ctx, rec)
+		},
 		Reviewed: func(ctx context.Context, e *itemlist.Entry) (bool, error) { return s.Openings.Reviewed(ctx, e) },
 	})
 	s.Ingest = ingest.New(ingest.Config{

@@ -44,9 +44,6 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 	if err := s.checkNotDestroyed(e.Version()); err != nil {
 		return nil, err
 	}
-	if err := s.searchForReader(ctx, request, false, c); err != nil {
-		return nil, err
-	}
 	if request != nil {
 		if err := errors.Join(c.Unread, checkNotReplaced(c), s.checkNoScanEnded(request, c), s.checkNotChanged(request, c)); err != nil {
 			return nil, err
@@ -63,6 +60,15 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		}
 	}
 
+	if request != nil && !s.isOwnLook(ctx, req) {
+		parts, err := s.partsUnder(ctx, request, c) // again below, since the search may withhold a scan
+		if err != nil {
+			return nil, err
+		}
+		if err := s.searchForReader(ctx, request, false, parts...); err != nil {
+			return nil, err
+		}
+	}
 	if d.Parts, err = s.partsUnder(ctx, request, c); err != nil {
 		return nil, err
 	}

@@ -56,7 +56,11 @@ func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*
 		return &g, found, err
 	}
 
-	if err := s.searchForReader(ctx, g.use, true, found...); err != nil {
+	parts, err := s.presentParts(ctx, &g, found, !req.GetAsRegistered())
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := s.searchForReader(ctx, g.use, true, parts...); err != nil {
 		return nil, nil, err
 	}
 	return &g, found, s.covers(ctx, &g, found, !req.GetAsRegistered()) // the search may have withheld an item

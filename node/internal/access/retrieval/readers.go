@@ -212,6 +212,7 @@ func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	u, err := s.serve(ctx, req, checked)
 	if u != nil {
 		u.Items = checked.GetItems()
+		s.describeUnread(ctx, u)
 	}
 	return u, err
 }

@@ -424,7 +424,7 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 	if err != nil {
 		return err
 	}
-	if err := s.searchNamedImports(stream.Context(), &g, req.GetDrill()); err != nil {
+	if err := s.searchRestored(stream.Context(), &g, req.GetDrill()); err != nil {
 		return err
 	}
 

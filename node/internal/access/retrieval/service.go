@@ -21,6 +21,7 @@ import (
 	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -49,6 +50,8 @@ type Config struct {
 	Opened func(context.Context, *registrypb.Record) (map[int]bool, error)
 	// Reviews is Opened with false for the items that officers have kept closed or withdrawn.
 	Reviews func(context.Context, *registrypb.Record) (map[int]bool, error)
+	// Released is Opened for the items whose opening has released their unread pages.
+	Released func(context.Context, *registrypb.Record) (map[int]bool, error)
 	// Reviewed reports whether the opening review has seen the present description of an opened item.
 	Reviewed func(context.Context, *itemlist.Entry) (bool, error)
 }
@@ -75,7 +78,11 @@ type Service struct {
 	search       *search.Service
 	opened       func(context.Context, *registrypb.Record) (map[int]bool, error)
 	reviews      func(context.Context, *registrypb.Record) (map[int]bool, error)
+	released     func(context.Context, *registrypb.Record) (map[int]bool, error)
 	reviewed     func(context.Context, *itemlist.Entry) (bool, error)
+
+	releases ledger.SignedEvents[pageRelease]
+	heldUp   heldRequests
 
 	deferring sync.Mutex // held from looking at a request until it, or a restore under it, is in the outbox
 	printing  sync.Mutex // held while the file of [printedUses] changes
@@ -87,6 +94,8 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses, repos: c.Repositories,
 		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records, certificates: c.Certificates,
 		units: c.Units, lists: c.Lists, peers: c.Peers, accounts: c.Accounts, search: c.Search, opened: c.Opened, reviews: c.Reviews,
-		reviewed: c.Reviewed,
+		released: c.Released, reviewed: c.Reviewed,
+
+		releases: ledger.SignedEvents[pageRelease]{Outbox: c.Outbox, Keys: c.Keys, Kind: life.MarkReviewed, Domain: "dengbei/release/v1"},
 	}
 }

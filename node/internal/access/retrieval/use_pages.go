@@ -41,6 +41,7 @@ func (s *Service) describePages(ctx context.Context, a *asked, v *nodepb.Use) {
 			v.Unsearched, named = append(v.Unsearched, rec.GetNumber()), named+1
 		}
 	}
+	v.Unsearched = slices.DeleteFunc(v.GetUnsearched(), func(name string) bool { return slices.Contains(v.GetUnread(), name) })
 }
 
 func (s *Service) describeItemPages(ctx context.Context, c *itemlist.Current, v *nodepb.Use) {

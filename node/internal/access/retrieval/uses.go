@@ -221,12 +221,19 @@ func (s *Service) readFirst(numbers []string, items []*itemlist.Current) {
 	}
 }
 
-// Decide approves a request of somebody else, refuses it, or withdraws the approval.
+// Decide approves a request of somebody else, refuses it, or withdraws the approval. Under an approved one it releases unread pages.
 func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*nodepb.Use, error) {
 	u, err := s.find(ctx, req.GetId())
 	if err != nil {
 		return nil, err
 	}
+	if onlyReleases := req.GetApprove() && len(req.GetRelease()) > 0 && u.GetDecision().GetApproved(); onlyReleases {
+		if err := s.releaseLater(ctx, u, req); err != nil {
+			return nil, err
+		}
+		return s.Show(ctx, &nodepb.ShowUseRequest{Id: req.GetId()})
+	}
+
 	reason := strings.TrimSpace(req.GetReason())
 	switch {
 	case !s.decides(rpc.CallerOf(ctx).Subject.Has, u.by):
@@ -256,6 +263,9 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 		_, versions := s.seriesAsked(u)
 		items := uint32(len(u.request.GetSelection().GetItems()))
 		c.UntilMillis, c.Restores = s.ledger.Date().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), items, versions, 1)
+		if released := s.toRelease(ctx, u, req.GetRelease()); len(released) > 0 {
+			fields[sealedReleased] = strings.Join(namesOf(released), " ")
+		}
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}
@@ -264,6 +274,7 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	if err == nil && v != nil {
 		s.describeItems(ctx, v)
 		s.describeLabels(ctx, v)
+		s.describeUnread(ctx, v)
 		s.describePages(ctx, u, v)
 	}
 	return v, err
@@ -410,6 +421,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	s.describeItems(ctx, v)
 	s.describeRecords(ctx, v, use.MaxNumbers)
 	s.describeLabels(ctx, v)
+	v.Unread = namesOf(s.awaitingRelease(ctx, u))
 	s.describePages(ctx, u, v)
 	s.describeEnded(ctx, v)
 	refunds, err := s.ledger.State().Refunds(u.Use)

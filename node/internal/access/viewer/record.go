@@ -231,9 +231,20 @@ func (s *Server) sight(ctx context.Context, rec *registrypb.Record, files *paylo
 		return retrieval.Sight{}, fmt.Errorf("%.60q is no item of record %s: %w", req.GetItem(), rec.GetNumber(), rpc.ErrInvalid)
 	}
 
-	check := s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE) // an approval may just have been withdrawn
-	return check.Page(req.GetPath(), id.Ordinal, int(req.GetPage()), func() (int, error) {
-		pages, _, err := s.countPages(ctx, files, req.GetPath())
-		return pages, err
-	})
+	decide := func() (retrieval.Sight, error) {
+		check := s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE) // an approval may just have been withdrawn
+		return check.Page(req.GetPath(), id.Ordinal, int(req.GetPage()), func() (int, error) {
+			pages, _, err := s.countPages(ctx, files, req.GetPath())
+			return pages, err
+		})
+	}
+	sight, err := decide()
+	if err != nil {
+		return sight, err
+	}
+
+	if forReader, err := s.c.Retrieval.SearchFile(ctx, rec, req); err != nil || !forReader {
+		return sight, err
+	}
+	return decide() // the search may have withheld an item
 }

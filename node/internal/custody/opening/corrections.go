@@ -17,7 +17,11 @@ import (
 // published fields are as they were reviewed.
 
 // reviewed is a record with the positions of its newest corrections, and of the newest notice that has ended one of its scans.
-type reviewed struct{ record, corrections, scansEnded, versions uint64 }
+type reviewed struct {
+	record, corrections, scansEnded, versions uint64
+
+	unread string // items with unread pages have an event of their own
+}
 
 // reviewedDescription returns an item as it was described when it was decided on, or nil if that description is lost.
 func (d *decision) reviewedDescription(it *item.Item) *item.Item {

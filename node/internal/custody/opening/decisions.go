@@ -29,6 +29,7 @@ type decision struct {
 	Corrections uint64 `json:"corrections,omitempty"`  // position of the record's newest ones that the officers have seen
 	Inherited   bool   `json:"inherited,omitempty"`    // they have seen what the items have from their volumes; releases up to 0.5 did not show it
 	PagesWarned bool   `json:"pages_warned,omitempty"` // they were told of unchecked volumes; releases up to 0.6 did not tell
+	Unread      string `json:"unread,omitempty"`       // whether they were told of unread pages; releases up to 0.6 did not keep it
 	ScansEnded  uint64 `json:"scans_ended,omitempty"`  // position of the newest notice that had ended a scan of the record's items
 	Versions    uint64 `json:"versions,omitempty"`     // see [Service.versionsSeen]
 
@@ -191,8 +192,9 @@ func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningReques
 			return nil, notListed(id)
 		}
 	}
-	for _, e := range found {
+	for i, e := range found {
 		shown, now := req.GetItems()[slices.Index(ids, e.id.String())], s.view(ctx, e).GetItem()
+		found[i].unread = unreadAfter(req.GetDecision(), now)
 		if shown.GetTitle() != now.GetTitle() || shown.GetRevisions() != now.GetRevisions() || shown.GetUnreadPages() < now.GetUnreadPages() ||
 			slices.ContainsFunc(now.GetWarnings(), func(w string) bool { return !slices.Contains(shown.GetWarnings(), w) }) {
 			return nil, message.New("opening.changed", "item", now.GetId()).Wrap(rpc.ErrState)
@@ -212,7 +214,7 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 	var ids []item.ID
 	byRecord := map[reviewed][]int{}
 	for _, e := range found {
-		of := reviewed{e.GetSeq(), e.corrections, e.scansEnded, e.versions}
+		of := reviewed{e.GetSeq(), e.corrections, e.scansEnded, e.versions, e.unread}
 		ids, byRecord[of] = append(ids, e.id), append(byRecord[of], e.id.Ordinal)
 	}
 
@@ -295,6 +297,7 @@ func (s *Service) eventsOf(ctx context.Context, byRecord map[reviewed][]int, sta
 		}
 		d := decision{State: state, Items: ordinals, Reason: strings.TrimSpace(reason), Corrections: of.corrections, Inherited: state == stateOpened}
 		d.PagesWarned, d.ScansEnded, d.Versions = state == stateOpened, of.scansEnded, of.versions
+		d.Unread = of.unread
 		command, err := s.events.New(of.record, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
 		if err != nil {
 			return nil, err

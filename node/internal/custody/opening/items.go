@@ -114,6 +114,7 @@ type entry struct {
 	rescanned  bool   // a new scan has replaced its registered files
 	scanEnded  bool   // one of its new scans was cancelled or purged
 	scansEnded uint64 // position of the newest such notice for any item of its record
+	unread     string // of an item that is being decided on: see [decision.Unread]
 
 	corrections uint64     // position of its record's newest ones
 	versions    uint64     // see [Service.versionsSeen]

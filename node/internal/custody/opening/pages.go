@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -49,6 +50,12 @@ func newestOf(notices map[int]*registrypb.Notice) (seq uint64) {
 	return seq
 }
 
+// Values of [decision.Unread]. They are stored: add, never rename.
+const (
+	unreadNone     = "none"
+	unreadReleased = "released" // the review has named unread pages, so the opening is their release
+)
+
 // searchScans has the pages of some items searched for secrecy marks before they are opened. An item with a mark is then no longer listed.
 func (s *Service) searchScans(ctx context.Context, ids []string) error {
 	found, err := s.find(ctx, &nodepb.ListOpeningsRequest{Ids: ids})
@@ -60,5 +67,37 @@ func (s *Service) searchScans(ctx context.Context, ids []string) error {
 	for _, e := range found {
 		items = append(items, registry.Version{Record: e.record, Ordinal: e.id.Ordinal})
 	}
-	return s.c.Search.SearchNow(ctx, items...)
+	unread, err := s.c.Search.SearchNow(ctx, items...)
+
+	for _, v := range unread {
+		if known, _ := s.c.Index.Item(ctx, v.Record.GetSeq(), v.Ordinal); known.UnreadPages == 0 { // no review can name them yet
+			return search.PagesWait(v)
+		}
+	}
+	return err
+}
+
+// unreadAfter returns what a decision says of the unread pages of an item, all of which its officers were told of.
+func unreadAfter(state string, now *nodepb.ReviewedItem) string {
+	switch {
+	case state != stateOpened:
+		return ""
+	case now.GetUnreadPages() > 0:
+		return unreadReleased
+	}
+	return unreadNone
+}
+
+// Released returns the ordinals of a record's opened items whose opening has released their unread pages.
+//
+// An opening of release 0.6 does not say what its review has named. Without OCR that was every scan, so there it counts.
+func (s *Service) Released(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+	last, err := s.decisionsInForce(ctx, rec)
+
+	released := map[int]bool{}
+	for ordinal, d := range last {
+		namedAllScans := d.Unread == "" && !s.c.Search.HasOCR()
+		released[ordinal] = d.State == stateOpened && (d.Unread == unreadReleased || namedAllScans)
+	}
+	return released, err
 }

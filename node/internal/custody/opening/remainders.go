@@ -64,7 +64,7 @@ func (s *Service) Carry(ctx context.Context, blocked, later *registrypb.Record) 
 		if at < 0 {
 			at, carried = len(carried), append(carried, &decision{
 				State: d.State, Reason: reason, Inherited: d.Inherited, PagesWarned: d.PagesWarned, ScansEnded: d.ScansEnded, Versions: later.GetSeq(),
-				Passed: d.Passed, Controlled: d.Controlled,
+				Passed: d.Passed, Controlled: d.Controlled, Unread: d.Unread,
 			})
 		}
 		carried[at].Items = append(carried[at].Items, ordinal)
@@ -80,7 +80,7 @@ func (s *Service) Carry(ctx context.Context, blocked, later *registrypb.Record) 
 
 // differsInItemsAlone reports whether two decisions can be carried as one.
 func (d *decision) differsInItemsAlone(other *decision) bool {
-	sawTheSame := d.Inherited == other.Inherited && d.PagesWarned == other.PagesWarned && d.ScansEnded == other.ScansEnded
+	sawTheSame := d.Inherited == other.Inherited && d.PagesWarned == other.PagesWarned && d.ScansEnded == other.ScansEnded && d.Unread == other.Unread
 	return d.State == other.State && sawTheSame && d.Passed == other.Passed && d.Controlled == other.Controlled
 }
 
