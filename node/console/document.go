@@ -23,6 +23,7 @@ func (c *console) viewItem(v *visit) error {
 	}
 
 	req.Page, req.Find, req.Large = v.count("page"), v.value("find"), v.value("large") != ""
+	req.ToRelease = v.value("release") != ""
 	r, err := c.Viewer.RecordPage(v.ctx, req)
 	return c.show(v, "viewer", viewerPage{FilePageReply: r, Item: x, Title: x.GetTitle(), Path: r.GetPath(), Number: x.GetRecord(), Rotation: req.GetRotation()}, err)
 }

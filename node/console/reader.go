@@ -66,7 +66,8 @@ func (c *console) serveReader(v *visit) error {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q", v.value("id"), req.GetItems(), req.GetRecipient(), req.GetPurpose(), req.GetBasis()))
 	req.Id = fmt.Sprintf("%.12s%x", v.value("id"), sum[:10])
 	u, err := c.Readers.Serve(v.ctx, req)
-	if err == nil && !u.GetOpened() {
+	releases := len(u.GetUnread()) > 0 && c.may("Uses/Decide")
+	if err == nil && (!u.GetOpened() || releases) {
 		return c.then(v, nil, "uses", u.GetId())
 	}
 	prints := v.value("then") == "show" || usePage{Use: u}.HasPagesOnly()

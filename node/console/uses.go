@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/use"
+	"dengbei/registry"
 )
 
 func (v *visit) selection() *nodepb.Selection {
@@ -104,6 +105,12 @@ func (p usePage) WholeItems() []*nodepb.Item {
 	return slices.DeleteFunc(slices.Clone(p.GetItems()), (*nodepb.Item).GetPagesOnly)
 }
 
+// IsRecord reports whether one of the names with unread pages is that of a record, and not of an item.
+func (usePage) IsRecord(name string) bool {
+	_, err := registry.ParseNumber(name)
+	return err == nil
+}
+
 // Downloads is the field for how many an approval allows. Three leave room for downloads that break off.
 func (p usePage) Downloads(label, hint string) routine.Field {
 	f, selection := p.Field("number", "restores", label, false), p.GetRequest().GetSelection()
@@ -125,7 +132,7 @@ func (c *console) decideUse(v *visit) error {
 	approve, field := v.value("verdict") == "approve", "reason"
 	if err == nil {
 		_, err = c.Uses.Decide(v.ctx, &nodepb.DecideUseRequest{Id: v.part("id"), Approve: approve, Reason: v.value("reason"),
-			Restores: uint32(min(restores, math.MaxUint32))})
+			Restores: uint32(min(restores, math.MaxUint32)), Release: strings.Fields(v.value("release"))})
 	}
 	if approve {
 		field = "restores"

@@ -62,6 +62,7 @@ func Kinds() map[string]Kind {
 		"use":          {"Uses/Decide", "uses?waiting=1", "uses/{}", "", 0},
 		"request":      {"", "uses/{}", "", "", Explained | SecondStep},
 		"approval":     {"", "uses/{}", "", "", 0},
+		"unread":       {"Uses/Decide", "uses/{}", "", "", 0},
 		"verification": {"Verifications/Decide", "verifications?waiting=1", "verifications/{}", "", 0},
 
 		"review":       {"Reviews/Decide", "reviews?decided={}", "", "", 0},
