@@ -52,6 +52,7 @@ type useView struct {
 	Restricted     []string        `json:"restricted_numbers,omitempty"` // records in which it covers a restricted item, or one that cannot be read
 	MoreRestricted bool            `json:"more_restricted,omitempty"`    // it covers further records or items, whose labels and warnings are not given
 	Unsearched     []string        `json:"unsearched,omitempty"`         // imported items or records with pages that were not searched for secrecy marks
+	Unread         []string        `json:"unread,omitempty"`             // items or records with unread pages, which the reader gets only after a release
 	Unchecked      []string        `json:"unchecked_items,omitempty"`
 	ScanEnded      []string        `json:"scan_ended_items,omitempty"`
 	Ended          []string        `json:"ended,omitempty"` // items and records that are no longer in force
@@ -114,6 +115,7 @@ func useOf(u *nodepb.Use) useView {
 		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
 		Pending: u.GetPending(), Restricted: u.GetRestrictedNumbers(), MoreRestricted: u.GetMoreRestricted(),
 		Unsearched: u.GetUnsearched(), Unchecked: u.GetUncheckedItems(), ScanEnded: u.GetScanEndedItems(), Ended: u.GetEnded(),
+		Unread: u.GetUnread(),
 	}
 	for _, x := range u.GetItems() {
 		v.Items = append(v.Items, askedItemOf(x))
@@ -139,6 +141,10 @@ func (v useView) text(w io.Writer) {
 	}
 	if v.MoreRestricted {
 		fmt.Fprintln(w, "restricted\tit covers more than could be looked at or listed, which may have items that are 内部, or pages that need a look")
+	}
+	if len(v.Unread) > 0 {
+		fmt.Fprintf(w, "look at\tunread pages, which the reader gets only after: dengbei use approve %s --release %s\n", v.ID,
+			term.Safe(strings.Join(v.Unread, ",")))
 	}
 	if len(v.Unsearched) > 0 {
 		fmt.Fprintf(w, "look at\tpages that were not searched for secrecy marks, in %s\n", term.Safe(strings.Join(v.Unsearched, " ")))
@@ -262,7 +268,11 @@ func useApproveCommand(a *cli.App) *cobra.Command {
 		Short: "approve a request for use",
 		Long: `Approve a request of somebody else, as a custodian of the archive; a registrar approves a custodian's (--as registrar). The approval is good
 for one restore, or one for each item or version of a series, within 30 days, unless you say otherwise: a unit that gets its records back regularly can have
-one for a year and many restores.`,
+one for a year and many restores.
+
+"dengbei use show" names the items and records with pages that were not read, and so not searched for secrecy marks. A reader gets them only
+if you look through them and name them with --release. If the request is approved already, any registrar or custodian can do that, and
+nothing else changes.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Id = args[0]
@@ -272,6 +282,7 @@ one for a year and many restores.`,
 	f := cmd.Flags()
 	f.Uint32Var(&req.Days, "days", 30, "`DAYS` for which it is good")
 	f.Uint32Var(&req.Restores, "restores", 0, "`NUMBER` of restores for which it is good (default: one, or one for each item or version)")
+	f.StringSliceVar(&req.Release, "release", nil, "`NAMES` of the items or records whose unread pages you have looked through")
 	f.StringVar(&req.Reason, "note", "", "`TEXT` that is kept with it; sealed")
 	return cmd
 }
