@@ -2,7 +2,6 @@ package retrieval
 
 import (
 	"context"
-	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -172,5 +171,5 @@ func (s *Service) checkReleased(ctx context.Context, a *asked, unread []unreadPa
 	}
 
 	s.heldUp.add(a.GetId(), unread)
-	return message.New("use.pages_unread", "item", unread[0].name, "use", hex.EncodeToString(a.GetId())).Wrap(rpc.ErrState)
+	return message.New("use.pages_unread", "item", unread[0].name).Wrap(rpc.ErrState)
 }
