@@ -182,10 +182,13 @@ func arrows() map[string][]string {
 		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/internal/cases", "registry/item", "cmd/dengbei/term", "node/durable", "node/status/cadence", "registry/inspection/delivery", "registry/intake", "registry/text/typed"}, // it hands in through an interface
 		"cmd/dengbei/repo":     {"registry/intake", "registry/text/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                                                                                                   // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing": {"registry/text/typed", "registry/text/locale", "chunkstore/digest", "node/durable", "registry/inspection/delivery", "registry/papers/form", "registry/inspection/fournature", "registry/intake", "registry/inspection/reading", "registry/inspection/transfer"},
-		"cmd/dengbei/clerk":   {"registry/text/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/inspection/delivery", "registry/papers/form"},
-		"cmd/dengbei-signer":  {"registry/text/typed"},
-		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
+		"cmd/dengbei/packing":            {"registry/text/typed", "registry/text/locale", "chunkstore/digest", "node/durable", "registry/inspection/delivery", "registry/papers/form", "registry/inspection/fournature", "registry/intake", "registry/inspection/reading", "registry/inspection/transfer"},
+		"cmd/dengbei/clerk":              {"registry/text/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/inspection/delivery", "registry/papers/form"},
+		"cmd/dengbei-signer":             {"registry/text/typed"},
+		"cmd/dengbei-ocr":                {"cmd/dengbei-ocr/internal/fuse", "cmd/dengbei-ocr/internal/ppocr"},
+		"cmd/dengbei-ocr/internal/fuse":  {},
+		"cmd/dengbei-ocr/internal/ppocr": {},
+		"cmd/dengbei-pack":               {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 
 		// The packages of the main program: each imports only those listed before it.
 		"cmd/dengbei/internal/cli": {
