@@ -48,7 +48,7 @@ type parallelOCR struct {
 func newParallelOCR(t *testing.T, c *servicetest.Centre) *parallelOCR {
 	program := filepath.Join(t.TempDir(), "tesseract")
 	must(t, exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, program, fakeTesseract).Run()) // no child of ours may hold it open
-	renderer := render.New(render.Config{Tesseract: program, OCRWorkers: ocrWorkers})
+	renderer := render.New(render.Config{OCR: program, OCRWorkers: ocrWorkers})
 	t.Cleanup(func() { renderer.Close() })
 
 	o, cfg := &parallelOCR{allBusy: func() {}, full: make(chan struct{})}, c.SearchConfig(&c.Services.Parts)

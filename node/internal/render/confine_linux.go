@@ -136,10 +136,11 @@ func supervise(memoryBytes uint64, program string, args []string) error {
 }
 
 // confinedStart is [exec.Cmd.Start] for a program of the viewer, confined like a converter. One that the operator has installed outside the
-// system's directories may need files anywhere, and is not.
+// system's directories may need files anywhere, and is not. Ours has all its files beside it.
 func confinedStart(cmd *exec.Cmd, program, workDir string) (err error) {
 	program, _ = filepath.EvalSymlinks(program)
-	if !strings.HasPrefix(program, "/usr/") && !strings.HasPrefix(program, "/opt/libreoffice") {
+	isOfSystem := strings.HasPrefix(program, "/usr/") || strings.HasPrefix(program, "/opt/libreoffice")
+	if !isOfSystem && filepath.Base(program) != PPOCRProgram {
 		return cmd.Start()
 	}
 	var wg sync.WaitGroup

@@ -71,7 +71,7 @@ func TestExtractReadsContainersAndMarkup(t *testing.T) {
 		{"scan.docx", docxShowing(t, scan), "见附图", true},
 		{"scan.ofd", string(ofdOf(t, `<ImageObject Boundary="0 0 90 90"/><TextObject><TextCode>副本</TextCode></TextObject>`, nil)), "副本", true},
 		{"attached.ofd", string(ofdOf(t, "", map[string]string{
-			"Document.xml": `<Document><Pages><Page BaseLoc="Page.xml"/></Pages><Attachments>List.xml</Attachments></Document>`,
+			"Document.xml": `<Document><Pages><Page BaseLoc="Template.xml"/></Pages><Attachments>List.xml</Attachments></Document>`,
 			"List.xml":     `<Attachments><Attachment><FileLoc>a.ofd</FileLoc></Attachment></Attachments>`, "a.ofd": ofd,
 		})), "任职通知", false},
 		{"private use.txt", "刘\uE863、王\uE863、李\uE863", "王\uE863", false},

@@ -16,7 +16,7 @@ func TestOCRGoesOnWhereItWasStopped(t *testing.T) {
 	if languages, _ := exec.Command("tesseract", "--list-langs").Output(); !bytes.Contains(languages, []byte("chi_sim")) {
 		t.Skip("needs tesseract with chi_sim")
 	}
-	r, scan := open(t, Config{Tesseract: "tesseract"}), string(structuretest.ScannedTIFF())
+	r, scan := open(t, Config{OCR: "tesseract"}), string(structuretest.ScannedTIFF())
 	file := zipOf(t, map[string]string{"a.tif": scan, "b.docx": docxShowing(t, scan), "c.txt": "正文"})
 	var known []Scan
 	for waiting := 4; waiting >= 0; waiting-- {

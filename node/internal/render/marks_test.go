@@ -3,11 +3,9 @@ package render
 import (
 	"bytes"
 	"compress/zlib"
-	"encoding/gob"
 	"flag"
 	"image"
 	"image/draw"
-	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -16,25 +14,37 @@ import (
 	"time"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/node/internal/render/document"
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/inspection/structure/structuretest"
 )
 
 var (
-	markItems   = flag.Int("marks.items", 0, "generate so many marked items, and not the usual few")
-	markSeed    = flag.Uint64("marks.seed", 1, "of the items")
-	markFonts   = flag.String("marks.fonts", "", "pattern of font files beside Noto CJK")
-	markRelease = flag.String("marks.release", "", "the program of release 0.3, to compare with")
+	markItems = flag.Int("marks.items", 0, "generate so many marked items, and not the usual few")
+	markSeed  = flag.Uint64("marks.seed", 1, "of the items")
+	markFonts = flag.String("marks.fonts", "", "pattern of font files beside Noto CJK")
 )
 
 func openWithOCR(t *testing.T) *Renderer {
 	chunktest.Long(t)
-	r := open(t, Config{Tesseract: "tesseract", Timeout: 5 * time.Minute})
+	r := open(t, Config{OCR: "tesseract", Timeout: 5 * time.Minute})
 	if languages, _ := exec.Command("tesseract", "--list-langs").Output(); r.FallbackFont() == "" || !bytes.Contains(languages, []byte("chi_sim")) {
 		t.Skip("needs a Chinese font and tesseract with chi_sim")
 	}
 	return r
+}
+
+func openWithPPOCR(t *testing.T) *Renderer {
+	chunktest.Long(t)
+	r := open(t, Config{OCR: os.Getenv("DENGBEI_OCR"), Timeout: 5 * time.Minute})
+	if _, err := os.Stat(r.cfg.OCR); err != nil || r.FallbackFont() == "" {
+		t.Skip("needs a Chinese font, and in DENGBEI_OCR the program that deploy/packages/ocr makes")
+	}
+	return r
+}
+
+func withEachEngine(t *testing.T, test func(*testing.T, *Renderer)) {
+	t.Run("Tesseract", func(t *testing.T) { test(t, openWithOCR(t)) })
+	t.Run("PP-OCR", func(t *testing.T) { test(t, openWithPPOCR(t)) })
 }
 
 func headsOf(t *testing.T, r *Renderer, name string, b []byte, q HeadQuery) Heads {
@@ -54,42 +64,9 @@ func headText(t *testing.T, r *Renderer, name string, b []byte) (text string) {
 	return text
 }
 
-// releasedReader starts a render worker of release 0.3, and returns what has it read a JPEG page.
-func releasedReader(t *testing.T, program string) func([]byte) string {
-	cmd := exec.CommandContext(t.Context(), program)
-	cmd.Env = append(os.Environ(), workerMark+"="+t.TempDir())
-	in, _ := cmd.StdinPipe()
-	out, _ := cmd.StdoutPipe()
-	must := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
-	enc, dec := gob.NewEncoder(in), gob.NewDecoder(out)
-	must(enc.Encode(Config{Timeout: 5 * time.Minute, MemoryBytes: 1 << 30, Tesseract: "tesseract"}))
-	return func(page []byte) string {
-		must(enc.Encode(struct {
-			Kind      document.Kind
-			SizeBytes int
-			FirstPage bool
-		}{document.Image, len(page), true}))
-		for {
-			var m message
-			if must(dec.Decode(&m)); m.Result != nil {
-				return m.Result.Text
-			}
-			if m.Read != nil {
-				block, _ := io.ReadAll(io.NewSectionReader(bytes.NewReader(page), m.Read.Block*blockBytes, blockBytes))
-				must(enc.Encode(block))
-			}
-		}
-	}
-}
+func TestMarksOnGeneratedPages(t *testing.T) { withEachEngine(t, marksOnGeneratedPages) }
 
-func TestMarksOnGeneratedPages(t *testing.T) {
-	r := openWithOCR(t)
+func marksOnGeneratedPages(t *testing.T, r *Renderer) {
 	fonts := chineseFonts(t, "/usr/share/fonts/opentype/noto/Noto*CJK-*.ttc", *markFonts)
 	if len(fonts) == 0 {
 		t.Skip("needs fonts-noto-cjk")
@@ -101,11 +78,7 @@ func TestMarksOnGeneratedPages(t *testing.T) {
 			items = append(items, i)
 		}
 	}
-	released := func([]byte) string { return "" }
-	if *markRelease != "" {
-		released = releasedReader(t, *markRelease)
-	}
-	found, foundBefore, alarms := 0, 0, 0
+	found, alarms := 0, 0
 	for n, item := range items {
 		page := 1 + item/len(markStyles)%2
 		marked := newSample(fonts, *markSeed, item, page, markStyles[item%len(markStyles)])
@@ -113,9 +86,6 @@ func TestMarksOnGeneratedPages(t *testing.T) {
 			found++
 		} else {
 			t.Logf("missed: %s: %q", marked.about, text)
-		}
-		if fournature.RecognisedMark(released(marked.jpeg)) != "" {
-			foundBefore++
 		}
 		if n > 0 && *markItems == 0 {
 			continue
@@ -126,8 +96,8 @@ func TestMarksOnGeneratedPages(t *testing.T) {
 			t.Logf("false alarm: %s: %q", plain.about, text)
 		}
 	}
-	t.Logf("%d items in %d fonts: %d marks found, %d by the release, %d false alarms", len(items), len(fonts), found, foundBefore, alarms)
-	if found < max(foundBefore, len(items)-len(items)/10) || alarms > len(items)/50 {
+	t.Logf("%d items in %d fonts: %d marks found, %d false alarms", len(items), len(fonts), found, alarms)
+	if found < len(items)-len(items)/10 || alarms > len(items)/50 {
 		t.Error("too few marks, or too many false alarms")
 	}
 }

@@ -113,14 +113,14 @@ func TestPDFAndScansOfIt(t *testing.T) {
 	if page.Pages != 2 {
 		t.Errorf("%d pages; want 2", page.Pages)
 	}
-	if _, err := textOf(t, open(t, Config{Tesseract: "/nowhere/tesseract"}), "scan.jpg", page.JPEG); err == nil || errors.Is(err, ErrDamaged) {
+	if _, err := textOf(t, open(t, Config{OCR: "/nowhere/tesseract"}), "scan.jpg", page.JPEG); err == nil || errors.Is(err, ErrDamaged) {
 		t.Errorf("Text with a wrong path to Tesseract = %v; want an error that does not blame the file", err)
 	}
 	if languages, _ := exec.Command("tesseract", "--list-langs").Output(); page.Notes.FontMissing || !bytes.Contains(languages, []byte("chi_sim")) {
 		t.Skip("reading the page back needs a Chinese font and tesseract with chi_sim")
 	}
 	ofdPage, _ := pageOf(t, r, "a.ofd", structuretest.TextOFD("关于档案工作的通知"), View{Page: 1})
-	ocr := open(t, Config{Tesseract: "tesseract"})
+	ocr := open(t, Config{OCR: "tesseract"})
 	for name, scan := range map[string][]byte{"pdf.jpg": page.JPEG, "ofd.jpg": ofdPage.JPEG} {
 		if got, err := textOf(t, ocr, name, scan); !strings.Contains(got, "档案工作") || err != nil {
 			t.Errorf("Text(%s) = %q, %v", name, got, err)

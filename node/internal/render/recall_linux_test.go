@@ -76,7 +76,7 @@ func descendantsCPU(pid string) (cpu time.Duration) {
 	return cpu
 }
 
-// readByWorker returns all readings of a page, and what they cost the worker and its Tesseracts.
+// readByWorker returns all readings of a page, and what they cost the worker and its programs.
 func readByWorker(t *testing.T, r *Renderer, page []byte) (text string, cpu time.Duration) {
 	self := strconv.Itoa(os.Getpid())
 	before := descendantsCPU(self)
@@ -105,12 +105,13 @@ func readByStock(t *testing.T, page []byte) (text string, cpu time.Duration) {
 }
 
 // TestRecall prints what OCR finds on each kind of page and what that costs, beside stock Tesseract.
-func TestRecall(t *testing.T) {
+func TestRecall(t *testing.T) { withEachEngine(t, measureRecall) }
+
+func measureRecall(t *testing.T, r *Renderer) {
 	fonts := chineseFonts(t, "/usr/share/fonts/opentype/noto/Noto*CJK-*.ttc")
 	if *recallPages == 0 || len(fonts) == 0 {
 		t.Skip("needs -recall.pages and fonts-noto-cjk")
 	}
-	r := openWithOCR(t)
 	report := func(kind string, ours, stock recall) {
 		if *recallStock {
 			t.Logf("%-6s %v = %.2f × stock: %v", kind, ours, ours.cpu.Seconds()/stock.cpu.Seconds(), stock)
@@ -139,5 +140,9 @@ func TestRecall(t *testing.T) {
 
 	if allOurs.words.found <= allStock.words.found || allOurs.names.found < allStock.names.found || allOurs.marks.found < allStock.marks.found {
 		t.Error("OCR finds no more than stock Tesseract")
+	}
+	isGood := 100*allOurs.names.found >= 98*allOurs.names.all && allOurs.marks.found == allOurs.marks.all && allOurs.falseMarks.found == 0
+	if EngineOf(r.cfg.OCR) == PPOCREngine && !isGood {
+		t.Error("want 98% of the names, every mark, and no false one")
 	}
 }

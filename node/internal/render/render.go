@@ -46,7 +46,7 @@ type Config struct {
 	MemoryBytes int64         // of one worker; default 1 GiB
 	CacheDir    string        // for the compiled PDF engine; default: the service's or the user's cache directory
 	FontDir     string        // searched beside /usr/share/fonts; default /usr/local/share/fonts
-	Tesseract   string        // the program; empty: scans have no text
+	OCR         string        // dengbei-ocr or a Tesseract; empty: scans have no text
 	LibreOffice string        // the program; empty: Office files are displayed as text
 	OCRWorkers  int           // calls of [Renderer.Recognise] that run at once; the default depends on processors and memory
 
@@ -139,6 +139,15 @@ type (
 // Scan is what OCR has read on one page.
 type Scan = document.Scan
 
+// The program that reads with the PP-OCR models, and [Scan.Engine] for what it has read.
+const (
+	PPOCRProgram = document.PPOCRProgram
+	PPOCREngine  = document.PPOCREngine
+)
+
+// EngineOf returns [Scan.Engine] for what a program reads.
+func EngineOf(program string) string { return document.EngineOf(program) }
+
 // PageSink takes the pages that OCR reads.
 type PageSink struct {
 	// Claim gets the place of a page, and reports whether this call is to read it. So several calls can share a file.
@@ -147,7 +156,7 @@ type PageSink struct {
 	Keep func(Scan) bool
 }
 
-// Recognise has Tesseract read the scanned pages of a file that are not known, at the lowest priority.
+// Recognise has OCR read the scanned pages of a file that are not known, or only from a lesser engine, at the lowest priority.
 func (r *Renderer) Recognise(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, part Part, pages PageSink) error {
 	_, err := r.extract(ctx, request{Name: name, SizeBytes: size, Known: known, Part: part, Recognise: true, pages: pages}, content)
 	return err
@@ -162,6 +171,8 @@ func (r *Renderer) extract(ctx context.Context, req request, content io.ReaderAt
 	case kind == document.Plain && !document.IsMarkup(name, io.NewSectionReader(content, 0, size)), kind == document.Delimited:
 		text, truncated, err := document.PlainText(content, size, MaxTextBytes)
 		return Extract{Text: text, Partial: truncated}, err
+	case kind == document.Unknown && document.MayShowPages(document.File{Name: name, Content: io.NewSectionReader(content, 0, size)}):
+		return Extract{Partial: true, Unread: 1}, nil
 	case kind == document.Unknown && !delivery.IsArchive(content, size):
 		return Extract{Partial: true}, nil
 	case kind.IsImage() && kind != document.TIFF && req.Known == nil && !req.Recognise:
@@ -188,9 +199,9 @@ type (
 func HeadReaders() int { return min(runtime.GOMAXPROCS(0), 16) }
 
 // ReadHeads has OCR read the lines at the heads of scanned pages that may hold a secrecy mark, however the pages are turned. It returns
-// nothing for a file that is no scan, and without Tesseract.
+// nothing for a file that is no scan, and without OCR.
 func (r *Renderer) ReadHeads(ctx context.Context, name string, content io.ReaderAt, size int64, q HeadQuery) (Heads, error) {
-	if r.cfg.Tesseract == "" {
+	if r.cfg.OCR == "" {
 		return Heads{}, nil
 	}
 	kind, err := document.Detect(name, content, size)

@@ -62,7 +62,7 @@ func everyPage(keep func(Scan) bool) PageSink {
 // fullTextOf includes what OCR reads, if it is configured.
 func fullTextOf(t *testing.T, r *Renderer, name string, b []byte) (Extract, error) {
 	var known []Scan
-	if r.cfg.Tesseract != "" {
+	if r.cfg.OCR != "" {
 		keep := func(s Scan) bool { known = append(known, s); return true }
 		if err := r.Recognise(t.Context(), name, bytes.NewReader(b), int64(len(b)), nil, Part{}, everyPage(keep)); err != nil {
 			return Extract{}, err

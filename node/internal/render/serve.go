@@ -64,7 +64,7 @@ func serve(in io.Reader, out io.Writer, tempDir string) error {
 	}
 	engine := document.NewEngine(document.Config{
 		Timeout: c.Timeout, MemoryBytes: c.MemoryBytes, CacheDir: c.CacheDir, TempDir: tempDir, FontDirs: [2]string{"/usr/share/fonts", c.FontDir},
-		Tesseract: c.Tesseract, LibreOffice: c.LibreOffice, Start: confinedStart, MemoryFile: memoryFile,
+		OCR: c.OCR, LibreOffice: c.LibreOffice, Start: confinedStart, MemoryFile: memoryFile,
 		Step: func(d time.Duration) { p.send(message{Step: d}) },
 	})
 	for p.send(message{}); p.err == nil; {

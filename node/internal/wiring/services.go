@@ -124,7 +124,7 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 	}
 	v := c.Config.Viewer
 	s.Renderer = render.New(render.Config{
-		Timeout: v.Timeout, MemoryBytes: v.MemoryBytes, CacheDir: v.CacheDir, FontDir: v.FontDir, Tesseract: v.Tesseract, LibreOffice: v.LibreOffice,
+		Timeout: v.Timeout, MemoryBytes: v.MemoryBytes, CacheDir: v.CacheDir, FontDir: v.FontDir, OCR: v.Tesseract, LibreOffice: v.LibreOffice,
 		OCRWorkers: v.OCRWorkers, WorkDir: viewing,
 	})
 	onClose(s.Renderer.Close)
@@ -519,6 +519,7 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 	}
 	if c.Config.Viewer.Tesseract != "" {
 		cfg.Recognise, cfg.Readers = s.Renderer.Recognise, s.Renderer.OCRWorkers()
+		cfg.Rereads = render.EngineOf(c.Config.Viewer.Tesseract) == render.PPOCREngine
 	}
 	return cfg
 }

@@ -15,7 +15,7 @@ type Lettering map[int]bool
 func (l Lettering) Has(page int) bool { return l[page] || l[0] }
 
 // LetteringOf looks at the pages from first to last, counted from 1, as [Examine] does. So OCR can read each page for which the inspection
-// would ask for it. A file that is too large or too slow has lettering everywhere. A damaged one has none: no OCR makes up for damage.
+// would ask for it. A file that is too large, too slow or too damaged has lettering everywhere.
 func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering) {
 	ctx, cancel := context.WithTimeout(ctx, PatienceFor(f.Size))
 	defer cancel()
@@ -39,15 +39,13 @@ func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering)
 }
 
 func (x *examiner) pdfLettering(f File, first, last int) {
-	if f.Size > maxPDFBytes {
+	if f.Size > maxPDFBytes || followPDF(f) != "" {
 		x.noteLettering(0)
-		return
-	}
-	if followPDF(f) != "" {
 		return
 	}
 	doc, err := readPDF(x.ctx, f, pdfConfiguration())
 	if err != nil || !canUnpack(doc) {
+		x.noteLettering(0)
 		return
 	}
 
@@ -60,6 +58,7 @@ func (x *examiner) pdfLettering(f File, first, last int) {
 func (x *examiner) ofdLettering(f File, first, last int) {
 	z, err := unpack.OpenZip(f.Content, f.Size)
 	if err != nil {
+		x.noteLettering(0)
 		return
 	}
 	o, _ := openOFD(x.ctx, parts{unpack.NewParts(z)}, nil)

@@ -35,7 +35,7 @@ func TestScansAreFoundInArchivesAndMail(t *testing.T) {
 		got = append(got, at)
 		return nil
 	})
-	if want := []Location{{"b.zip/c.tif", ""}, {"d.eml", "e.tif"}, {"f.docx", ""}, {"h.ofd", ""}, {"j.jpg", ""}}; err != nil || !slices.Equal(got, want) {
+	if want := []Location{{"b.zip/c.tif", ""}, {"d.eml", "e.tif"}, {"f.docx", ""}, {"h.ofd", ""}, {"i.ofd", ""}, {"j.jpg", ""}}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("Scans visits %v, %v; want %v", got, err, want)
 	}
 }

@@ -12,11 +12,12 @@ import (
 // foreignPictures are the endings of formats that can hold a scan, and that nothing here decodes.
 var foreignPictures = strings.Fields(".avif .caj .ceb .cebx .djv .djvu .emf .heic .heif .jb2 .jxl .mdi .pcx .psd .wmf")
 
-func isForeignPicture(name string) bool {
+// IsForeignPicture reports a name with one of them.
+func IsForeignPicture(name string) bool {
 	return slices.Contains(foreignPictures, strings.ToLower(path.Ext(name)))
 }
 
-// IsForeignPhotograph reports a file that begins as WebP, HEIF or AVIF. Telephones and browsers save pages so, and nothing here decodes them.
+// IsForeignPhotograph reports a file that begins as WebP, HEIF or AVIF. Telephones and browsers save pages so, and this package does not decode them.
 func IsForeignPhotograph(head []byte) bool {
 	if len(head) < 12 {
 		return false
@@ -44,7 +45,7 @@ func (x *examiner) mayShowScan(f File, head []byte) bool {
 	switch {
 	case isPreview, litter.Is(f.Name, f.Size):
 		return false
-	case isImage(head), IsForeignPhotograph(head), isForeignPicture(name):
+	case isImage(head), IsForeignPhotograph(head), IsForeignPicture(name):
 		return true
 	case hasPrefix(head, oleMagic):
 		return contains(compoundPictures...)

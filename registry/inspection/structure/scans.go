@@ -2,7 +2,6 @@ package structure
 
 import (
 	"archive/zip"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -37,7 +36,7 @@ func Scans(ctx context.Context, f File, visit func(Location, *io.SectionReader) 
 // findScans takes the place of [examiner.byFormat] in [Scans].
 func (x *examiner) findScans(f File, head []byte) []Remark {
 	switch kind := unpack.KindOf(f.Content, f.Size); {
-	case isImage(head), hasPrefix(head, `{\rtf`), IsForeignPhotograph(head), isForeignPicture(f.Name):
+	case isImage(head), hasPrefix(head, `{\rtf`), IsForeignPhotograph(head), IsForeignPicture(f.Name):
 		x.scan(f)
 	case hasPrefix(head, oleMagic):
 		streams, _ := unpack.Streams(f.Content, f.Size) // the inspection reports damage
@@ -49,7 +48,7 @@ func (x *examiner) findScans(f File, head []byte) []Remark {
 	case kind != "":
 		if z, err := unpack.OpenZip(f.Content, f.Size); kind != unpack.Zip || err != nil || !isDocument(z) {
 			return x.archive(f, kind)
-		} else if slices.ContainsFunc(z.File, mayBePicture) || mayHaveOutlines(z) {
+		} else if slices.ContainsFunc(z.File, mayBePicture) || isOFDPackage(z) {
 			x.scan(f)
 			var spool unpack.Spool
 			_ = unpack.WalkZip(z, f.Size, func(m unpack.Member) (err error) { // the inspection reports damage
@@ -76,16 +75,8 @@ func mayBePicture(part *zip.File) bool {
 	return part.UncompressedSize64 > 0 && name != "mimetype" && !slices.Contains([]string{".xml", ".rels", ".rdf"}, path.Ext(name)) && !strings.Contains(name, "thumbnail")
 }
 
-// mayHaveOutlines reports an OFD document with paths, as which some converters write characters.
-func mayHaveOutlines(z *zip.Reader) bool {
-	if _, err := entry(z, "OFD.xml"); err != nil {
-		return false
-	}
-
-	room := 256 << 20
-	return slices.ContainsFunc(z.File, func(part *zip.File) bool {
-		content, err := readEntry(part)
-		room -= len(content)
-		return err != nil || room < 0 || bytes.Contains(content, []byte("AbbreviatedData"))
-	})
+// isOFDPackage reports a document that can show more than text without having a picture.
+func isOFDPackage(z *zip.Reader) bool {
+	_, err := entry(z, "OFD.xml")
+	return err == nil
 }

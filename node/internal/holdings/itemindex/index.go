@@ -53,7 +53,7 @@ type Index struct {
 }
 
 // schemaVersion changes with the tables, or with what is put into them.
-const schemaVersion = 5
+const schemaVersion = 6
 
 // A row of item, text, pending and the two FTS5 tables has the item's [key] as its rowid.
 //
@@ -88,7 +88,7 @@ INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 
 
 // addedSchemas are those that an index of any version may lack.
 const addedSchemas = assignmentSchema + correctionSchema + leftOutSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema +
-	renditionSchema + appraisalSchema + pageKeySchema
+	renditionSchema + appraisalSchema + pageKeySchema + rereadSchema
 
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)
@@ -131,8 +131,8 @@ func (x *Index) resume(conn *catalogue.CheckedConn) error {
 		return err
 	}
 	missing, known := map[string]string{
-		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4, x.format(4): "",
-		x.format(schemaVersion): "",
+		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4 + schema6,
+		x.format(4): schema6, x.format(5): schema6, x.format(schemaVersion): "",
 	}[format]
 	if !known || unmigrated {
 		return catalogue.ErrOutdated

@@ -144,8 +144,8 @@ func TestAnIndexOfSchema3GetsSortKeysAndCounts(t *testing.T) {
 		t.Helper()
 		r := a.search(everything, Query{Fonds: new("J012"), Order: "code"})
 		got := a.browse(everything, Branch{Fonds: new("J012"), Year: new(2023), Terms: true}) + a.browse(everything, Branch{Records: []uint64{0, 2}})
-		if ids(r) != "R0.2 R0.3 R0.1" || got != counts || r.Status.PendingText > 0 || a.damages > 0 {
-			t.Errorf("%s, %s, %+v, %d damages; want the counts %s, and no text read again", ids(r), got, r.Status, a.damages, counts)
+		if ids(r) != "R0.2 R0.3 R0.1" || got != counts || a.damages > 0 {
+			t.Errorf("%s, %s, %d damages; want the counts %s", ids(r), got, a.damages, counts)
 		}
 	}
 	check("[][]")

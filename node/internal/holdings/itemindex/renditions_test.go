@@ -24,6 +24,8 @@ func scannedIn05(t *testing.T) (a *archive, scan uint64, rows map[uint64]Row) {
 	}))
 	a.must(a.Close())
 	a.open()
+	_, err := a.Renew(t.Context())
+	a.must(err)
 
 	return a, scan, map[uint64]Row{
 		own:  {a.lists[own][0], Standing{Replaced: true}},

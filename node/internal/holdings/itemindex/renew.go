@@ -43,6 +43,12 @@ const schema5 = `
 INSERT OR IGNORE INTO corrected SELECT seq, 0, 0 FROM record WHERE NOT destroyed AND seq NOT IN (SELECT seq FROM waiting);
 `
 
+// schema6 makes all items stale again, for readers that find more pages and keep the order of text. Renaming the column rewrites no row.
+const schema6 = "ALTER TABLE item RENAME stale TO stale_in_schema3;" + schema3
+
+// queueRereading is for every earlier schema, all of whose recognised text is Tesseract's.
+const queueRereading = "INSERT OR IGNORE INTO reread SELECT DISTINCT id, 0, 0 FROM read_file;"
+
 func (x *Index) format1() string {
 	return fmt.Sprintf("1 %s %s %s", unicode.Version, norm.Version, x.opts.Extraction)
 }
@@ -51,7 +57,7 @@ func (x *Index) upgrade(tx *sql.Tx, missing string) error {
 	if missing != "" {
 		missing += "UPDATE progress SET renew_from = 0;"
 	}
-	_, err := tx.Exec(missing+schema5+"UPDATE progress SET format = ?", x.format(schemaVersion))
+	_, err := tx.Exec(missing+schema5+queueRereading+"UPDATE progress SET format = ?", x.format(schemaVersion))
 	return err
 }
 
@@ -90,7 +96,25 @@ func (x *Index) Renew(ctx context.Context) (more bool, err error) {
 	return true, nil
 }
 
-// isImage reports a file that schema 3 reads as before. That saves most of the OCR.
+// renewItem renews one item out of turn, if it is stale.
+func (x *Index) renewItem(ctx context.Context, id key) error {
+	stale := func(tx *sql.Tx) ([]entry, error) {
+		return collect(context.WithoutCancel(ctx), tx, (*entry).fields, selectEntry+"i.id = ? AND i.stale AND r.seq NOT IN purging", id)
+	}
+	if found, err := view(ctx, x, stale); len(found) == 0 {
+		return err
+	}
+
+	return x.update(ctx, func(w *writer) error {
+		found, err := stale(w.tx)
+		for i := range found {
+			w.renew(&found[i])
+		}
+		return err
+	})
+}
+
+// isImage reports a file that is read as before, unless that had failed.
 func isImage(f item.File) bool {
 	return slices.Contains([]string{"tiff", "jpeg", "jp2", "png", "gif", "bmp"}, format(path.Ext(f.Path)))
 }
@@ -112,7 +136,8 @@ func (w *writer) renew(e *entry) {
 	}
 	old := *e
 	e.stale, e.outdated = false, false
-	e.pending = e.pending || slices.ContainsFunc(e.item.Files, func(f item.File) bool { return old.outdated || !isImage(f) })
+	isUnchanged := func(f item.File) bool { return isImage(f) && !old.outdated && e.hasText && !e.partial }
+	e.pending = e.pending || slices.ContainsFunc(e.item.Files, func(f item.File) bool { return !isUnchanged(f) })
 	if old.outdated {
 		w.replaceTerms("metadata_terms", e.key, old.terms(""), e.terms(""))
 		w.replaceTerms("text_terms", e.key, w.textTerms(&old), w.textTerms(e))

@@ -2,6 +2,7 @@ package itemindex
 
 import (
 	"testing"
+	"time"
 
 	"dengbei/registry/item"
 	"dengbei/registry/tlog"
@@ -111,5 +112,34 @@ func TestRenewal(t *testing.T) {
 	}
 	if more || a.damages > 0 {
 		t.Errorf("more to renew: %t; %d damages", more, a.damages)
+	}
+}
+
+func TestAnIndexOfSchema5ReadsDocumentsAndFailedPicturesAgain(t *testing.T) {
+	a, ctx := newArchive(t), t.Context()
+	seq := a.register(finance, item.Item{Files: a.file("a.pdf", "请示")}, item.Item{Files: a.file("b.jpg", "海塘")}, item.Item{Files: a.file("c.jpg", "")})
+	a.fill()
+	a.must(a.update(ctx, func(w *writer) error {
+		w.putScanned(&entry{key: keyOf(seq, 2), unit: finance}, Extraction{Scanned: 1, Read: []string{"digest"}})
+		w.exec("DROP TABLE reread; UPDATE progress SET format = ?", a.format(5))
+		return nil
+	}))
+	a.reopen()
+
+	if e, _, err := a.PendingItem(ctx, seq, 1); err != nil || len(e.Files) != 1 {
+		t.Errorf("a reader would not wait for the document: %+v, %v", e, err)
+	}
+	if next, err := a.NextReread(ctx, nil, time.Now(), 9); err != nil || len(next) != 1 || next[0].Ordinal != 2 {
+		t.Errorf("to be read again: %+v, %v; want item 2", next, err)
+	}
+
+	a.texts["a.pdf"], a.texts["b.jpg"], a.texts["c.jpg"] = "请示 批注", "再次提取", "水闸"
+	_, err := a.Renew(ctx)
+	a.must(err)
+	a.fill()
+	for words, want := range map[string]int{"批注": 1, "海塘": 1, "再次提取": 0, "水闸": 1} {
+		if r := a.search(unitScope(finance), Query{Words: words}); r.Count != want || r.Status != (Status{}) || a.damages > 0 {
+			t.Errorf("%d hits for %s, %+v, %d damages; want %d", r.Count, words, r.Status, a.damages, want)
+		}
 	}
 }

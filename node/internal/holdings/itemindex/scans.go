@@ -93,7 +93,7 @@ func (x *Index) RecordsWithPages(ctx context.Context, sha256 string, except uint
 func (x *Index) NoteScan(ctx context.Context, e *Extraction) error {
 	return x.update(ctx, func(w *writer) error {
 		w.exec("INSERT OR IGNORE INTO read_file SELECT id, ? FROM scanned WHERE id = ?", e.Files[e.File].SHA256, e.key())
-		w.exec("UPDATE scanned SET waiting = max(waiting - 1, 1), file = ? WHERE id = ?", e.File, e.key())
+		w.exec("UPDATE scanned SET waiting = max(waiting - 1, 1), file = ? WHERE id = ? AND waiting > 0", e.File, e.key())
 		return nil // the last page counts when the text is stored
 	})
 }
@@ -106,6 +106,7 @@ func (w *writer) putScanned(e *entry, d Extraction) {
 	for _, file := range d.Read {
 		w.exec("INSERT OR IGNORE INTO read_file VALUES (?, ?)", e.key, file)
 	}
+	w.putReread(e, d)
 	if d.Waiting == 0 && len(d.Read) > 0 { // a mark on a later page would withhold the earlier ones too
 		w.exec("INSERT OR REPLACE INTO unsaved VALUES (?, 0)", e.key)
 	}
@@ -121,12 +122,17 @@ func (w *writer) dropScans(first, last key) {
 	w.exec("DELETE FROM scanned WHERE id BETWEEN ? AND ?", first, last)
 	w.exec("DELETE FROM read_file WHERE id BETWEEN ? AND ?", first, last)
 	w.exec("DELETE FROM unsaved WHERE id BETWEEN ? AND ?", first, last)
+	w.exec("DELETE FROM reread WHERE id BETWEEN ? AND ?", first, last)
 }
 
 // PendingItem returns the work on one item's text and scans, which has no files if nothing is left, and whether the index has the item.
 // It fails if the index does not know of the record yet, since it could then keep no question about it.
 func (x *Index) PendingItem(ctx context.Context, record uint64, ordinal int) (_ Extraction, indexed bool, _ error) {
 	id := keyOf(record, ordinal)
+	if err := x.renewItem(ctx, id); err != nil {
+		return Extraction{}, false, err
+	}
+
 	found, err := view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
 		const query = "SELECT EXISTS (SELECT 1 FROM item WHERE id = ?) FROM record WHERE seq = ? AND NOT destroyed"
 		if err := tx.QueryRow(query, id, record).Scan(&indexed); err != nil {

@@ -36,6 +36,8 @@ type Extraction struct {
 	Scanned, Waiting, Unread int
 	File                     int  // at which OCR goes on
 	Preferred                bool // by [Index.ScanFirst]
+	ByTesseract              int  // its pages that no better engine has read
+	Reread                   bool // it is from [Index.NextReread]
 
 	Read []string // digests of its files that have recognised text
 }
@@ -115,6 +117,8 @@ func (w *writer) putText(e *entry, d Extraction) {
 	w.setText(e, text, partial)
 	if d.Scanned+d.Unread > 0 {
 		w.putScanned(e, d)
+	} else {
+		w.exec("DELETE FROM scanned WHERE id = ?", e.key) // an earlier release may have failed on it
 	}
 }
 
@@ -148,6 +152,10 @@ func (w *writer) setText(e *entry, text string, partial bool) {
 // extractAgain deletes an item's text, which may be that of a replaced page, and makes the item pending.
 func (w *writer) extractAgain(e *entry) {
 	w.setText(e, "", false)
+	w.makePending(e)
+}
+
+func (w *writer) makePending(e *entry) {
 	w.count(e, -1)
 	e.pending = true
 	w.count(e, 1)

@@ -23,6 +23,7 @@ type page struct {
 	Lines    []string `json:"lines,omitempty"`
 	Variants []string `json:"variants,omitempty"`
 	Legible  bool     `json:"legible"`
+	Engine   string   `json:"engine,omitempty"`
 }
 
 // checksum covers the file's digest too, so that no page passes for one of another file.
@@ -61,17 +62,20 @@ func compare(a, b render.Scan) int {
 	return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Page, b.Page))
 }
 
-// Merge returns the pages of a, and those that only b has, in their order. It returns nil for none.
+// byMerit sorts the readings of a page by their engines. Tesseract's have none, and come last.
+func byMerit(a, b render.Scan) int { return cmp.Compare(b.Engine, a.Engine) }
+
+// Merge returns the best reading of each page in their order, that of a if b has none better. It returns nil for none.
 func Merge(a, b []render.Scan) []render.Scan {
 	all := slices.Concat(a, b)
-	slices.SortStableFunc(all, compare)
+	slices.SortStableFunc(all, func(a, b render.Scan) int { return cmp.Or(compare(a, b), byMerit(a, b)) })
 	return slices.CompactFunc(all, func(a, b render.Scan) bool { return compare(a, b) == 0 })
 }
 
-// Missing returns those of some pages that known lacks. known is in the order of [Merge].
+// Missing returns those of some pages that known lacks, or has from a lesser engine. known is in the order of [Merge].
 func Missing(known, pages []render.Scan) []render.Scan {
 	return slices.DeleteFunc(slices.Clone(pages), func(p render.Scan) bool {
-		_, found := slices.BinarySearchFunc(known, p, compare)
-		return found
+		i, found := slices.BinarySearchFunc(known, p, compare)
+		return found && byMerit(known[i], p) <= 0
 	})
 }

@@ -36,7 +36,7 @@ func (r *recordFiles) findPages(ctx context.Context, e *itemindex.Extraction, fi
 		all = scantext.Merge(all, scantext.Merge(r.cfg.Pages.Pages(other.GetNumber(), file), saved))
 	}
 
-	if len(all) == len(known) {
+	if len(scantext.Missing(known, all)) == 0 {
 		return known, nil
 	}
 	return all, r.cfg.Pages.Copy(r.opened.GetNumber(), file, all, r.stillKept(e))

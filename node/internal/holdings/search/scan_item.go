@@ -61,9 +61,24 @@ func (round *scanRound) readItem(ctx context.Context, it *scannedItem, e itemind
 	for _, done := range it.skipped { // another item may have the same file
 		<-done
 	}
+	if e.Reread {
+		return true, files.noteReread(ctx, e, it.err)
+	}
+
 	var err error
 	it.searched, err = files.indexScanned(ctx, e, it.err)
 	return true, err
+}
+
+// noteReread ends the work on an item that was read again. After an error of the machine it is tried again, and keeps its text meanwhile.
+func (r *recordFiles) noteReread(ctx context.Context, e itemindex.Extraction, err error) error {
+	if e.Failures++; err != nil {
+		e.RetryAt = retryAt(e.Failures)
+	}
+	if r.knownAbsent(e.Record, err) {
+		err = nil
+	}
+	return errors.Join(err, r.cfg.Index.NoteReread(ctx, e))
 }
 
 // indexScanned stores the text of an item whose reading has ended with err, and reports whether no page is left to read.

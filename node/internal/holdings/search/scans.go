@@ -137,7 +137,7 @@ func (r *scanRound) startReaders(ctx context.Context, settings scanSettings) err
 	return err
 }
 
-// queue returns the first items that wait for OCR, or none if no reader is to start now.
+// queue returns the first items that wait for OCR, or else those that it should read again, or none if no reader is to start now.
 func (r *scanRound) queue(ctx context.Context, settings scanSettings) ([]itemindex.Extraction, error) {
 	if changed, err := r.applyPreferred(ctx); err != nil || changed && r.running > 0 {
 		r.ending.Store(true) // the next turn begins with the preferred items
@@ -152,6 +152,9 @@ func (r *scanRound) queue(ctx context.Context, settings scanSettings) ([]itemind
 	}
 
 	next, err := r.cfg.Index.NextScanned(ctx, r.units, time.Now(), r.cfg.Readers)
+	if err == nil && len(next) == 0 && r.cfg.Rereads {
+		next, err = r.cfg.Index.NextReread(ctx, r.units, time.Now(), r.cfg.Readers)
+	}
 	r.reading.Store(len(next) > 0)
 	if err != nil || len(next) == 0 || r.scansYield.to(r.cfg.Busy()) {
 		return nil, err

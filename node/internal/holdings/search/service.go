@@ -48,7 +48,8 @@ type Config struct {
 	// Text and Recognise are [render.Renderer.Extract] and [render.Renderer.Recognise]. Without OCR the second is nil.
 	Text      func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part) (render.Extract, error)
 	Recognise func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part, pages render.PageSink) error
-	Readers   int // calls of Recognise that run at once
+	Readers   int  // calls of Recognise that run at once
+	Rereads   bool // Recognise is better than Tesseract, and reads its pages again
 
 	// Busy reports whether deliveries, off-site copies or restores are under way.
 	Busy func() bool

@@ -148,7 +148,7 @@ func (r *recordFiles) text(ctx context.Context, e *itemindex.Extraction) error {
 		return err
 	}
 	var all strings.Builder
-	var scanned, waiting, unread int
+	var scanned, waiting, unread, byTesseract int
 	for i := range e.Files {
 		text, errRead, err := r.extract(ctx, e, i)
 		e.Partial = e.Partial || text.Partial || err != nil || all.Len() >= render.MaxTextBytes
@@ -161,12 +161,16 @@ func (r *recordFiles) text(ctx context.Context, e *itemindex.Extraction) error {
 		case err == nil && all.Len() < render.MaxTextBytes:
 			all.WriteString(text.Text + "\n")
 		}
+		if err != nil { // whatever it shows was not searched
+			text.Unread = max(text.Unread, 1)
+		}
 		scanned, waiting, unread = scanned+text.Scanned, waiting+text.Waiting, unread+text.Unread
+		byTesseract += text.ByTesseract
 	}
 	if r.cfg.Recognise == nil {
 		waiting = 0
 	}
-	e.Text, e.Scanned, e.Waiting, e.Unread = all.String(), scanned, waiting, unread
+	e.Text, e.Scanned, e.Waiting, e.Unread, e.ByTesseract = all.String(), scanned, waiting, unread, byTesseract
 	return nil
 }
 
@@ -187,8 +191,7 @@ func (r *recordFiles) extract(ctx context.Context, e *itemindex.Extraction, file
 		known := r.cfg.Pages.Pages(r.opened.GetNumber(), f.SHA256)
 		text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known, part)
 
-		// Without OCR, a page with a hidden layer of text counts as a scan only in a file that has known pages.
-		if here := len(known); text.Waiting > 0 || here == 0 && r.cfg.Recognise == nil {
+		if here := len(known); text.Waiting > 0 {
 			if known, errFind = r.findPages(ctx, e, f.SHA256, known); len(known) > here {
 				text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known, part)
 			}

@@ -46,18 +46,18 @@ const (
 
 // Config is what an [Engine] works with.
 type Config struct {
-	Timeout                time.Duration // for one page
-	MemoryBytes            int64
-	CacheDir, TempDir      string
-	FontDirs               [2]string // PDFium looks in two
-	Tesseract, LibreOffice string
+	Timeout           time.Duration // for one page
+	MemoryBytes       int64
+	CacheDir, TempDir string
+	FontDirs          [2]string // PDFium looks in two
+	OCR, LibreOffice  string
 	// Start starts one of those programs, which may write to workDir.
 	Start      func(cmd *exec.Cmd, program, workDir string) error
 	MemoryFile func() (*os.File, error)  // returns a file that is on no disk
 	Step       func(limit time.Duration) // announces a step that has its own time limit
 }
 
-// Engine reads one file at a time. It loads fonts, the PDF engine and Tesseract when they are first needed.
+// Engine reads one file at a time. It loads fonts, the PDF engine and OCR when they are first needed.
 type Engine struct {
 	cfg        Config
 	fontSet    *fonts.Set
@@ -65,6 +65,7 @@ type Engine struct {
 	pdf        pdfium.Pdfium
 	converted  conversion
 	tesseracts map[string]*tesseract // by segmentation mode
+	ppocr      *ppocr
 }
 
 // NewEngine returns an engine.
@@ -187,7 +188,7 @@ func (e *Engine) Page(f File, v View) (page Page, err error) {
 	if v.Large {
 		pixels *= 2
 	}
-	img, err := doc.draw(v.Page-1, pixels, &page.Notes)
+	img, err := drawPage(doc, v.Page-1, pixels, &page.Notes)
 	if err != nil {
 		return page, err
 	}
@@ -231,6 +232,9 @@ func encode(img *image.RGBA) ([]byte, error) {
 		if err := jpeg.Encode(&b, img, &jpeg.Options{Quality: quality}); err != nil || b.Len() <= maxJPEGBytes {
 			return b.Bytes(), err
 		}
+	}
+	if smaller := shrink(img, pagePixels); smaller.Rect != img.Rect { // a long page full of print
+		return encode(smaller)
 	}
 	return nil, fmt.Errorf("%w: the page has too much detail", ErrLimit)
 }

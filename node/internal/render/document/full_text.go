@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"strings"
 )
 
 // Scan is what OCR has read on one scanned page of a file.
@@ -14,48 +15,84 @@ type Scan struct {
 	Lines    []string // from the top down
 	Variants []string // other readings of lines
 	Legible  bool
+	Engine   string // that has read it: [PPOCREngine], or none for Tesseract
 }
 
 // Scans says where the text of scanned pages comes from.
 type Scans struct {
-	Known []Scan
-	Part  Part // the zero value reads all
-	// Keep gets each other page when Tesseract has read it, and reports whether to go on. If it is nil, they wait.
+	Known []Scan // in the order of their Index
+	Part  Part   // the zero value reads all
+	// Keep gets each page that is not known, or only from Tesseract while a better engine is there, when OCR has read it. It reports
+	// whether to go on. If it is nil, they wait.
 	Keep func(Scan) (more bool)
 	// Claim, unless it is nil, gets the place of each such page first. One for which it reports false is left to another worker.
 	Claim func(Scan) bool
 }
 
 // scan returns the reading of a scanned page, which is empty if the page waits.
-func (x *extractor) scan(doc document, page int) (s Scan, err error) {
+func (x *extractor) scan(doc document, page int, shown account) (s Scan, err error) {
 	s = Scan{Index: x.result.Scanned, Member: path.Join(x.names...), Page: cmp.Or(x.picture, page+1)}
 	if x.result.Ranged { // the same in each part that has the page
 		s.Index = page
 	}
 	x.result.Scanned++
-	known := slices.IndexFunc(x.scans.Known, func(k Scan) bool { return k.Index == s.Index && k.Page == s.Page })
-	x.result.Waiting, x.result.Unread = x.result.Waiting+1, x.result.Unread+1
-	switch {
-	case known >= 0:
-		s = x.scans.Known[known]
-	case x.scans.Keep == nil, x.scans.Claim != nil && !x.scans.Claim(s):
-		return s, nil
-	default:
-		var notes Notes
-		img, err := doc.draw(page, ocrPixels, &notes)
-		if err != nil {
-			return s, err
+
+	s, isKnown := x.takeKnown(s)
+	isWanted := !isKnown || s.Engine == "" && x.hasPPOCR()
+	if isWanted && x.scans.Keep != nil && (x.scans.Claim == nil || x.scans.Claim(s)) {
+		if err = x.readInto(&s, doc, page, shown); err == nil {
+			isKnown, x.stopped = true, !x.scans.Keep(s)
 		}
-		notes.Incomplete = notes.Incomplete || lacksPicture(doc, page, img.Pix)
-		read, err := x.recognise(img)
-		if err != nil {
-			return s, err
+	}
+
+	if !isKnown {
+		x.result.Waiting++
+	} else if s.Engine == "" {
+		x.result.ByTesseract++
+	}
+	if !s.Legible {
+		x.result.Unread++
+	}
+	return s, err
+}
+
+// takeKnown returns the known reading of a page, or else its place. A release that took fewer pages for scans has given it a lower
+// index. The index still tells apart the pages of members that have the same name.
+func (x *extractor) takeKnown(place Scan) (_ Scan, isKnown bool) {
+	isTaken := false
+	for i, k := range x.scans.Known {
+		if k.Page == place.Page && k.Member == place.Member && k.Index <= place.Index && !x.usedKnown[i] {
+			x.usedKnown[i] = true
+			return k, true
 		}
-		s.Lines, s.Variants, s.Legible = read.lines, read.variants, read.legible && !notes.Incomplete && !notes.Truncated
-		x.stopped = !x.scans.Keep(s)
+		isTaken = isTaken || k.Page == place.Page && k.Index == place.Index
 	}
-	if x.result.Waiting--; s.Legible {
-		x.result.Unread--
+
+	if isTaken { // an officer's answer about that page must not count for this one
+		place.Index = -2 - place.Index
 	}
-	return s, nil
+	return place, false
+}
+
+// readInto has OCR read a page. Of one that has its text already it reads only the head.
+func (x *extractor) readInto(s *Scan, doc document, page int, shown account) (err error) {
+	var notes Notes
+	var read reading
+	if shown.isTranscribed() {
+		var head string
+		head, err = x.readHead(doc, page, &notes)
+		read = reading{variants: strings.FieldsFunc(head, func(r rune) bool { return r == '\n' }), legible: true}
+	} else {
+		read, err = x.readPage(doc, page, &notes)
+	}
+	if err != nil {
+		return err
+	}
+
+	if !read.legible { // what an earlier engine has made of it stays searchable
+		read.variants = slices.Concat(read.variants, s.Lines, s.Variants)
+	}
+	s.Lines, s.Variants, s.Engine = read.lines, read.variants, EngineOf(x.cfg.OCR)
+	s.Legible = (read.legible || s.Legible) && !notes.lacksSomething()
+	return nil
 }

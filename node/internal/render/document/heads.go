@@ -1,23 +1,17 @@
 package document
 
-import (
-	"context"
-	"errors"
-	"image"
-	"strings"
-	"sync"
+import "errors"
 
-	"dengbei/registry/inspection/structure"
-)
+var errUndrawn = errors.New("something on the page cannot be drawn")
 
 // HeadQuery says which pages of a file are searched for a secrecy mark. The zero value means the first two.
 type HeadQuery struct {
 	Later bool // the file follows the first two images of its item: none, if it is one more single image
-	Every bool // all, a few at a time, and also pages of text with a small picture, outlines or a stamp
+	Every bool // all, a few at a time
 	From  int  // with Every: [Heads.Next] of the call before
 }
 
-// Heads is what OCR has read of a file. Only scans count: images, PDF or OFD pages with a large picture, and pictures in an Office file.
+// Heads is what OCR has read of a file. Only scans count: images, PDF or OFD pages that show more than text, and pictures in an Office file.
 type Heads struct {
 	Heads     []Head
 	Pages     int // of the file, TextPages among them; 0 if its first two pages are no scans and no others were asked for
@@ -60,15 +54,10 @@ func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
 		return h, nil
 	}
 
-	// The inspection takes a file for searched once its pages are read or found to be text, so its own account of them has to count here.
-	lettering := sync.OnceValue(func() structure.Lettering {
-		ctx, cancel := context.WithTimeout(context.Background(), e.cfg.Timeout/2)
-		defer cancel()
-		return structure.LetteringOf(ctx, structure.File{Content: f.Content, Size: f.Content.Size()}, q.From+1, end)
-	})
+	pages := e.survey(f, doc, q.From, end)
 	for page := q.From; page < min(end, h.Pages); page++ {
 		e.cfg.Step(e.cfg.Timeout)
-		switch text, scanned, err := e.readHead(doc, page, q.Every, lettering); {
+		switch text, scanned, err := e.searchPage(pages, page); {
 		case err != nil:
 			h.Heads = append(h.Heads, Head{Page: page + 1, Text: text, Failure: err.Error()})
 		case scanned:
@@ -83,37 +72,18 @@ func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
 	return h, nil
 }
 
-func (e *Engine) readHead(doc document, page int, every bool, lettering func() structure.Lettering) (_ string, scanned bool, err error) {
+// searchPage reads the head of a page, unless it shows nothing but text.
+func (e *Engine) searchPage(pages survey, page int) (_ string, scanned bool, err error) {
 	defer blame(&err)
-	text, errText := doc.text(page)
-	graphics, err := graphicsOf(doc, page)
-	if err := errors.Join(errText, err); err != nil {
+	shown, err := pages.account(page)
+	if err != nil || !shown.needsOCR() {
 		return "", false, err
-	}
-	showsMore := func() bool {
-		return graphics.pictures > 0 || graphics.segments > 0 || isStamped(doc, page) || lettering().Has(page+1)
-	}
-	if isRead := graphics.scanned(text) || every && showsMore(); !isRead {
-		return "", false, nil
 	}
 
 	var notes Notes
-	inks, beneath, err := drawInks(doc, page, &notes)
-	if err == nil && lacksPicture(doc, page, inks[0].Pix) {
-		err = errUndecoded
-	}
-	if err != nil {
-		return "", true, err
-	}
-
-	text, err = e.markLines(inks)
-	if err == nil && beneath != nil { // by itself: it repeats most characters, which would use up the readings of the others
-		var more string
-		more, err = e.markLines([]*image.Gray{beneath})
-		text = strings.TrimSpace(text + "\n" + more)
-	}
-	if err == nil && notes.Incomplete {
-		err = ErrUnsupported
+	text, err := e.readHead(pages.document, page, &notes)
+	if err == nil && notes.lacksSomething() {
+		err = errUndrawn
 	}
 	return text, true, err
 }

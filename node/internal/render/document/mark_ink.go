@@ -10,10 +10,9 @@ const white = 255
 // drawInks returns a page as [inksOf] and [beneathRed] do. A grey image that needs no change is spared the way through colour, a quarter
 // of its cost.
 func drawInks(doc document, page int, notes *Notes) (inks []*image.Gray, beneath *image.Gray, _ error) {
-	const pixels = ocrPixels * 2 / 3 // 150 to 300 dpi on A4
 	p, isPicture := doc.(picture)
 	if !isPicture {
-		img, err := doc.draw(page, pixels, notes)
+		img, err := drawPage(doc, page, headPixels, notes)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -24,6 +23,7 @@ func drawInks(doc document, page int, notes *Notes) (inks []*image.Gray, beneath
 		return nil, nil, err
 	}
 	h, size := readImageHeader(p.content), img.Bounds().Size()
+	notes.Truncated = h.animated
 	if g, ok := img.(*image.Gray); ok && max(size.X, size.Y) < ocrPixels && h.orientation <= 1 && (h.aspect == 0 || h.aspect == 1) {
 		ink := image.NewGray(g.Rect) // without the decoder's padding
 		for y := range size.Y {
@@ -31,7 +31,7 @@ func drawInks(doc document, page int, notes *Notes) (inks []*image.Gray, beneath
 		}
 		return inksOf(ink, nil), nil, nil
 	}
-	colour := h.apply(img, pixels)
+	colour := h.apply(img, headPixels)
 	return inksOf(grey(colour), colour), beneathRed(colour), nil
 }
 

@@ -26,14 +26,7 @@ type ocrLine struct {
 
 func (l ocrLine) reaches(confidence int) bool { return l.sum >= confidence*l.chars }
 
-// reading is what Tesseract reads on a page.
-type reading struct {
-	lines    []string // from the top down
-	variants []string // other readings of lines, which would interrupt the running text
-	legible  bool     // the page is blank, or most of it has a fair confidence
-}
-
-// recognise reads a page. Tesseract's layout analysis drops or garbles short lines, stamps and table cells, so what it has not read well is
+// recognise reads a page with Tesseract. Its layout analysis drops or garbles short lines, stamps and table cells, so what it has not read well is
 // cut out and read again line by line.
 func (e *Engine) recognise(page *image.RGBA) (r reading, err error) {
 	page, lines, err := e.readUpright(deskew(page))

@@ -11,8 +11,7 @@ import (
 // incomplete reports whether a reader's program shows more of a page than PDFium draws. Call it before drawing, which makes up
 // appearances for annotations that have none.
 func (d *pdfDocument) incomplete(page int) bool {
-	form, err := d.engine.pdf.FPDF_GetFormType(&requests.FPDF_GetFormType{Document: d.handle})
-	if err != nil || form.FormType == enums.FPDF_FORMTYPE_XFA_FULL {
+	if d.isDynamicForm() {
 		return true
 	}
 	annotations, err := d.engine.pdf.FPDFPage_GetAnnotCount(&requests.FPDFPage_GetAnnotCount{Page: d.page(page)})
@@ -58,28 +57,29 @@ func (d *pdfDocument) annotationMissing(page, index int) bool {
 	return !has("AP")
 }
 
-// isStamped reports a PDF page with a stamp or a signature, whose picture is not among the page's objects.
-func isStamped(doc document, page int) bool {
-	d, isPDF := doc.(*pdfDocument)
-	if !isPDF {
-		return false
-	}
+// isDynamicForm reports a file whose pages only ask for another program, which would lay out its XFA form.
+func (d *pdfDocument) isDynamicForm() bool {
+	form, err := d.engine.pdf.FPDF_GetFormType(&requests.FPDF_GetFormType{Document: d.handle})
+	return err != nil || form.FormType == enums.FPDF_FORMTYPE_XFA_FULL
+}
 
+// addAnnotations notes what the annotations of a page may show.
+func (d *pdfDocument) addAnnotations(g *pageGraphics, page int) {
 	pdf := d.engine.pdf
 	annotations, err := pdf.FPDFPage_GetAnnotCount(&requests.FPDFPage_GetAnnotCount{Page: d.page(page)})
 	if err != nil {
-		return true
+		g.undrawn = true
+		return
 	}
-	for i := range annotations.Count {
+
+	for i := 0; i < annotations.Count && !g.stamped; i++ {
 		a, err := pdf.FPDFPage_GetAnnot(&requests.FPDFPage_GetAnnot{Page: d.page(page), Index: i})
 		if err != nil {
 			continue // a deleted annotation leaves a null
 		}
 		kind, err := pdf.FPDFAnnot_GetSubtype(&requests.FPDFAnnot_GetSubtype{Annotation: a.Annotation})
 		_, _ = pdf.FPDFPage_CloseAnnot(&requests.FPDFPage_CloseAnnot{Annotation: a.Annotation}) // it was only read
-		if err != nil || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_STAMP || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_WIDGET {
-			return true
-		}
+		g.shapes = true
+		g.stamped = err != nil || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_STAMP || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_WIDGET
 	}
-	return false
 }

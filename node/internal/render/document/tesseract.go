@@ -53,7 +53,7 @@ func (e *Engine) startTesseract(mode string) (_ *tesseract, err error) {
 	if err := writePGM(t.images[1], image.NewGray(image.Rect(0, 0, 1, 48))); err != nil {
 		return nil, err
 	}
-	program, err := exec.LookPath(e.cfg.Tesseract)
+	program, err := exec.LookPath(e.cfg.OCR)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (e *Engine) ocr(mode string, img *image.Gray) (_ []ocrLine, err error) {
 	delete(e.tesseracts, mode)
 	defer t.kill()
 	err = cmp.Or(t.cmd.Wait(), io.ErrUnexpectedEOF)
-	return nil, programError(t.cmd, e.cfg.Tesseract, err, !timer.Stop())
+	return nil, programError(t.cmd, e.cfg.OCR, err, !timer.Stop())
 }
 
 // read returns the table of the image. Nothing marks its end, so the blank image follows, whose table begins with a row for its page.

@@ -26,7 +26,7 @@ func TestTesseractStaysLoadedUntilItFails(t *testing.T) {
 		t.Fatalf("%v: %s", err, out) // written by another process, so that no child of this one holds it open
 	}
 	e := NewEngine(Config{
-		Tesseract: program, MemoryBytes: 1 << 30, Step: func(time.Duration) {},
+		OCR: program, MemoryBytes: 1 << 30, Step: func(time.Duration) {},
 		Start:      func(cmd *exec.Cmd, _, _ string) error { starts++; return cmd.Start() },
 		MemoryFile: func() (*os.File, error) { return os.CreateTemp(dir, "") },
 	})

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/structure"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
@@ -32,6 +33,7 @@ type Extract struct {
 
 	// The scanned pages; those of them that OCR has not read; and all pages that were not read in full, also illegible ones.
 	Scanned, Waiting, Unread int
+	ByTesseract              int // the pages that no better engine has read
 
 	// PageEnds has the offset in Text at which each page that was read ends, or one beyond Text. Running text and tables have none.
 	PageEnds []int
@@ -46,6 +48,8 @@ type extractor struct {
 	partial       bool
 	failure       error
 
+	usedKnown []bool // which of scans.Known have found their page
+
 	scans   Scans
 	result  Extract  // its counts
 	names   []string // of the files around the present one
@@ -57,8 +61,8 @@ type extractor struct {
 // Extract returns the text of a file. It fails only if nothing could be read, or if this
 // machine is at fault.
 func (e *Engine) Extract(f File, scans Scans) (Extract, error) {
-	x := extractor{Engine: e, scans: scans, began: time.Now()}
-	x.note(x.file(f))
+	x := extractor{Engine: e, scans: scans, usedKnown: make([]bool, len(scans.Known)), began: time.Now()}
+	x.noteFile(f, x.file(f))
 	x.result.Partial = x.partial || x.text.Len() > MaxTextBytes || x.result.Unread > 0
 	if errors.Is(x.failure, errSetup) || x.text.Len() == 0 {
 		return x.result, x.failure
@@ -74,6 +78,21 @@ func (x *extractor) note(err error) {
 	if err != nil && !errors.Is(err, ErrUnsupported) && !errors.Is(x.failure, errSetup) {
 		x.failure = err
 	}
+}
+
+// noteFile is note for a whole file. One that fails counts as an unread page, unless it is of a kind that shows none.
+func (x *extractor) noteFile(f File, err error) {
+	blame(&err)
+	showsNothing := errors.Is(err, ErrUnsupported) && x.picture == 0 && !MayShowPages(f)
+	if err != nil && !showsNothing {
+		x.result.Unread++
+	}
+	x.note(err)
+}
+
+// MayShowPages reports a picture or a scanned document, whether or not it can be decoded here.
+func MayShowPages(f File) bool {
+	return f.Kind.IsImage() || IsForeignPhotograph(f.Content) || structure.IsForeignPicture(f.Name)
 }
 
 // proceed begins the next page or member, unless a limit is reached.
@@ -108,7 +127,7 @@ func (x *extractor) file(f File) (err error) {
 	case content != nil:
 		x.flow(f, content)
 	default:
-		for _, a := range x.pages(doc) {
+		for _, a := range x.pages(f, doc) {
 			x.note(x.member(a.Name, a.Content))
 		}
 	}
@@ -121,11 +140,12 @@ func (x *extractor) inner(name string, content *io.SectionReader) {
 	if len(x.names) >= maxNesting {
 		err = ErrLimit
 	}
+	f := File{Name: name, Kind: kind, Content: content}
 	if x.names = append(x.names, name); err == nil && x.proceed() {
-		err = x.file(File{Name: name, Kind: kind, Content: content})
+		err = x.file(f)
 	}
 	x.names = x.names[:len(x.names)-1]
-	x.note(err)
+	x.noteFile(f, err)
 }
 
 // member unpacks and reads a file of a container. Its name is text too, since no item list has it.
@@ -144,6 +164,8 @@ func (x *extractor) member(name string, content io.Reader) error {
 	}
 	if x.note(err); err == nil {
 		x.inner(name, inMemory(b))
+	} else {
+		x.result.Unread++
 	}
 	return nil
 }
@@ -206,16 +228,18 @@ func (x *extractor) flow(f File, content *flow) {
 	for picture, err := range pastedPictures(f) {
 		x.picture++
 		if err != nil || !x.proceed() {
-			x.partial = true
+			x.result.Unread++
 			return
 		}
-		x.partial = x.partial || picture.Content.Size() == 0
+		if picture.Content.Size() == 0 {
+			x.result.Unread++
+		}
 		x.inner("", picture.Content)
 	}
 }
 
 // pages reads and closes a document, and returns its attachments.
-func (x *extractor) pages(doc document) []File {
+func (x *extractor) pages(f File, doc document) []File {
 	defer doc.close()
 	first, end, part := 0, doc.pages(), x.scans.Part
 	if len(x.names) == 0 && part.Pages > 0 && part.Pages == end {
@@ -223,10 +247,11 @@ func (x *extractor) pages(doc document) []File {
 	}
 
 	var bodies []pageText
+	pages := x.survey(f, doc, first, end)
 	for page := first; page < end && x.proceed(); page++ {
 		before, unread := x.text.Len(), x.result.Unread
 		x.muted = x.result.Ranged && part.closes(page+1)
-		body, err := x.page(doc, page)
+		body, err := x.page(pages, page)
 		if x.note(err); err != nil {
 			x.result.Unread = unread + 1
 		}
@@ -249,36 +274,46 @@ func (x *extractor) pages(doc document) []File {
 }
 
 // page writes all that a page says, and returns its running text.
-func (x *extractor) page(doc document, page int) (body string, err error) {
+func (x *extractor) page(pages survey, page int) (body string, err error) {
 	defer blame(&err)
-	text, err := doc.text(page)
-	if err != nil {
-		return "", err
-	}
-	text = strings.NewReplacer("\x02", "-\n", "\uFFFE", "-\n").Replace(text) // PDFium's marks for a hyphen at the end of a line
+	shown, err := pages.account(page)
+	text := strings.NewReplacer("\x02", "-\n", "\uFFFE", "-\n").Replace(shown.text) // PDFium's marks for a hyphen at the end of a line
 	x.write(joinLines(text))
-	if pdf, ok := doc.(*pdfDocument); ok {
+	if err != nil {
+		return text, err
+	}
+	if pdf, ok := pages.document.(*pdfDocument); ok {
 		annotations, err := pdf.annotations(page)
 		x.write(annotations)
 		x.note(err)
-		x.partial = x.partial || !pdf.legible(page)
 	}
-	graphics, err := graphicsOf(doc, page)
-	if err != nil || !graphics.scanned(text) || graphics.transcribed(text, x.cfg.Tesseract != "" || len(x.scans.Known) > 0) {
-		return text, err
+	if !shown.needsOCR() {
+		return text, nil
 	}
-	read, err := x.scan(doc, page)
-	body = strings.Join(read.Lines, "\n")
-	x.write(joinLines(body))
-	if len(read.Variants) > 0 {
-		x.write(item.TextBoundary)
-		x.write(strings.Join(read.Variants, "\t"+item.TextBoundary+"\t"))
-		x.write(item.TextBoundary)
-	}
-	if len(body) < 3*len(text)/2 {
+
+	read, err := x.scan(pages.document, page, shown)
+	x.write(joinLines(strings.Join(linesBeyond(text, read.Lines), "\n")))
+	x.writeApart(linesBeyond(text, read.Variants))
+	if body = strings.Join(read.Lines, "\n"); len(body) < 3*len(text)/2 {
 		body = text
 	}
 	return body, err
+}
+
+// writeApart writes lines that are no running text.
+func (x *extractor) writeApart(lines []string) {
+	if len(lines) > 0 {
+		x.write(item.TextBoundary)
+		x.write(strings.Join(lines, "\t"+item.TextBoundary+"\t"))
+		x.write(item.TextBoundary)
+	}
+}
+
+// linesBeyond leaves out the lines that a text has, which OCR has only read again.
+func linesBeyond(text string, lines []string) []string {
+	withoutSpace := func(s string) string { return strings.Join(strings.Fields(s), "") }
+	text = withoutSpace(text)
+	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.Contains(text, withoutSpace(line)) })
 }
 
 // joinLines removes the line breaks that fall within Chinese running text, where they may split a word or a name.

@@ -3,19 +3,20 @@ package document
 import (
 	"errors"
 	"math"
-	"slices"
-	"unicode"
 
 	"github.com/klippa-app/go-pdfium/enums"
 	"github.com/klippa-app/go-pdfium/references"
 	"github.com/klippa-app/go-pdfium/requests"
+
+	"dengbei/node/internal/render/ofd"
 )
 
-// pageGraphics is what a page has beside its visible text.
+// pageGraphics is what a page has beside its text.
 type pageGraphics struct {
-	pictures   float64 // the share of the page that they cover
-	segments   int     // of paths that are long enough to be outlines of characters
-	hiddenText bool    // as OCR software writes it
+	pictures float64 // the share of the page that they cover
+	shapes   bool    // paths, shadings or annotations
+	stamped  bool    // by a seal or a signature, whose picture is not among the page's objects
+	undrawn  bool
 
 	objects []references.FPDF_PAGEOBJECT // the first pictures of a PDF page, valid until another page is loaded
 	shares  []float64                    // of the page, that each of them covers
@@ -25,39 +26,19 @@ type pageGraphics struct {
 func graphicsOf(doc document, page int) (g pageGraphics, err error) {
 	switch d := doc.(type) {
 	case *pdfDocument:
+		isGarbled := !d.legible(page) // this comes first, since it may open the file again
 		g, err = d.graphics(page)
+		g.undrawn = isGarbled || d.isDynamicForm()
+		d.addAnnotations(&g, page)
 		d.failed = d.failed || err != nil
 	case ofdDocument:
-		g.pictures, g.segments, err = d.doc.Graphics(page)
+		var found ofd.Graphics
+		found, err = d.doc.Graphics(page)
+		g = pageGraphics{pictures: found.Images, shapes: found.Paths, stamped: found.Sealed, undrawn: found.Undrawn}
 	default:
 		g.pictures = 1
 	}
 	return g, err
-}
-
-// scanned reports whether a page may say more than its text: in pictures, in outlines, or in a font without Unicode values.
-func (g pageGraphics) scanned(text string) bool {
-	const minPictures = 0.04 // of A4: more than a seal, less than an identity card
-	const minSegments, stampChars = 200, 100
-	chars, unknown := 0, 0
-	for _, r := range text {
-		if unicode.IsSpace(r) {
-			continue
-		}
-		if chars++; !unicode.IsGraphic(r) || r == unicode.ReplacementChar {
-			unknown++
-		}
-	}
-	return g.pictures >= minPictures || g.pictures > 0 && chars == 0 || g.segments >= minSegments && chars < stampChars || 4*unknown > chars
-}
-
-// transcribed reports a scan that has its text already, as a double-layer PDF does. A hidden text that is short or not Chinese may be a
-// scanner's poor attempt, so it counts only without OCR.
-func (g pageGraphics) transcribed(text string, ocr bool) bool {
-	const fullPage, manyChars = 0.9, 120 // different ones, since a watermark repeats a few
-	han := slices.DeleteFunc([]rune(text), func(r rune) bool { return !unicode.Is(unicode.Han, r) })
-	slices.Sort(han)
-	return g.hiddenText && !ocr || g.pictures >= fullPage && len(slices.Compact(han)) >= manyChars
 }
 
 func (d *pdfDocument) graphics(page int) (g pageGraphics, err error) {
@@ -81,20 +62,14 @@ func (d *pdfDocument) graphics(page int) (g pageGraphics, err error) {
 
 // addGraphics counts an object, of whose space a unit square covers the share scale of the page. PDFium bounds the nesting of forms.
 func (d *pdfDocument) addGraphics(g *pageGraphics, object references.FPDF_PAGEOBJECT, scale float64) error {
-	const outlineSegments = 20
 	pdf := d.engine.pdf
 	kind, err := pdf.FPDFPageObj_GetType(&requests.FPDFPageObj_GetType{PageObject: object})
 	if err != nil {
 		return err
 	}
 	switch kind.Type {
-	case enums.FPDF_PAGEOBJ_TEXT:
-		mode, err := pdf.FPDFTextObj_GetTextRenderMode(&requests.FPDFTextObj_GetTextRenderMode{PageObject: object})
-		g.hiddenText = g.hiddenText || err == nil && mode.TextRenderMode == enums.FPDF_TEXTRENDERMODE_INVISIBLE
-	case enums.FPDF_PAGEOBJ_PATH:
-		if n, err := pdf.FPDFPath_CountSegments(&requests.FPDFPath_CountSegments{PageObject: object}); err == nil && n.Count >= outlineSegments {
-			g.segments += n.Count
-		}
+	case enums.FPDF_PAGEOBJ_PATH, enums.FPDF_PAGEOBJ_SHADING:
+		g.shapes = true
 	case enums.FPDF_PAGEOBJ_IMAGE, enums.FPDF_PAGEOBJ_FORM:
 		m, err := pdf.FPDFPageObj_GetMatrix(&requests.FPDFPageObj_GetMatrix{PageObject: object})
 		if err != nil {

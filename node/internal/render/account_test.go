@@ -1,0 +1,64 @@
+package render
+
+import (
+	"bytes"
+	"image"
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/registry/inspection/structure/structuretest"
+)
+
+// An outline has as many curves as a character.
+var outline = "0 0 m " + strings.Repeat("3 5 8 10 13 1 c 8 -5 3 -10 0 -6 c ", 12) + "f"
+
+func TestViewerAndIndexShareTheAccountOfAPage(t *testing.T) {
+	r := open(t, Config{Timeout: 5 * time.Minute})
+	const text = "BT /F 16 Tf 72 400 Td <901A77E5> Tj ET "
+	scan, body := asJPEG(t, image.NewRGBA(image.Rect(0, 0, 64, 64))), strings.Repeat(pdfLines(20, 500, digitiserStamp), 9)
+	spoilt := strings.Replace(squarePDF(scan, "", body+"/S Do"), scan, strings.Repeat("x", len(scan)), 1)
+	ofdPath := `<ofd:PathObject Boundary="20 10 12 6"><ofd:AbbreviatedData>M 0 0 ` + strings.Repeat("Q 3 5 8 6 Q 8 1 0 0 ", 12) + `</ofd:AbbreviatedData></ofd:PathObject>`
+
+	for name, tt := range map[string]struct {
+		content         string
+		scanned, unread int
+		incomplete      bool
+	}{
+		"text.pdf":          {string(structuretest.DrawnPDF(text)), 0, 0, false},
+		"ruled.pdf":         {string(structuretest.DrawnPDF(text + "72 600 m 522 600 l S")), 0, 0, false},
+		"one outline.pdf":   {string(structuretest.DrawnPDF(strings.Repeat(text, 60) + "1 0 0 1 72 780 cm " + outline)), 1, 1, false},
+		"no xref table.pdf": {squarePDF("", "", body+"1 0 0 1 72 580 cm "+outline), 1, 1, false},
+		"small stamp.pdf":   {squarePDF(scan, "", body+".05 0 0 .05 0 0 cm /S Do"), 1, 1, false},
+		"spoilt scan.pdf":   {spoilt, 1, 1, true},
+		"text.ofd":          {string(structuretest.TextOFD("通知")), 0, 0, false},
+		"one outline.ofd":   {string(structuretest.DrawnOFD(ofdPath, strings.Repeat("通知", 60))), 1, 1, false},
+	} {
+		got, err := r.Extract(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)), nil, Part{})
+		if err != nil || got.Scanned != tt.scanned || got.Unread != tt.unread {
+			t.Errorf("%s has %d scanned and %d unread pages, %v; want %d and %d", name, got.Scanned, got.Unread, err, tt.scanned, tt.unread)
+		}
+		if page, _ := pageOf(t, r, name, []byte(tt.content), View{Page: 1}); page.Notes.Incomplete != tt.incomplete {
+			t.Errorf("%s is shown with %+v; want incomplete: %t", name, page.Notes, tt.incomplete)
+		}
+	}
+}
+
+func TestWhatCannotBeOpenedIsUnread(t *testing.T) {
+	r := open(t, Config{Timeout: 5 * time.Minute})
+	for name, tt := range map[string]struct {
+		content string
+		unread  int
+	}{
+		"a.djvu":        {"AT&TFORM\x00\x00\x00\x00", 1},
+		"photo.jpg":     {"\x00\x00\x00\x18ftypavif\x00\x00\x00\x00", 1},
+		"metafile.docx": {docxShowing(t, "\x01\x00\x00\x00\x6C\x00\x00\x00"), 1},
+		"a.zip":         {string(zipOf(t, map[string]string{"cut.pdf": "%PDF-1.4\n1 0", "b.txt": "正文", "c.mp3": "ID3\x00\x00\x00"})), 1},
+		"sound.mp3":     {"ID3\x00\x00\x00", 0},
+	} {
+		got, err := r.Extract(t.Context(), name, bytes.NewReader([]byte(tt.content)), int64(len(tt.content)), nil, Part{})
+		if err != nil || got.Unread != tt.unread {
+			t.Errorf("%s has %d unread pages, %v; want %d", name, got.Unread, err, tt.unread)
+		}
+	}
+}

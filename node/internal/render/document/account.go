@@ -1,0 +1,91 @@
+package document
+
+import (
+	"context"
+	"errors"
+	"image"
+	"slices"
+	"sync"
+	"unicode"
+
+	"dengbei/registry/inspection/structure"
+)
+
+// account is what a page shows. The viewer, the search for secrecy marks and the index all go by it and by [drawPage].
+type account struct {
+	text     string
+	pictures float64 // the share of the page that they cover
+	outlines bool    // shapes or glyphs that may be characters, and give no text
+	undrawn  bool    // it has something that is known not to be drawn
+}
+
+// needsOCR reports whether the page may say more than its text.
+func (a account) needsOCR() bool { return a.pictures > 0 || a.outlines || a.undrawn }
+
+// isTranscribed reports a scan that has its text already, as a double-layer PDF does. That text may still lack a stamp.
+func (a account) isTranscribed() bool {
+	const fullPage, manyChars = 0.9, 120 // different ones, since a watermark repeats a few
+	han := slices.DeleteFunc([]rune(a.text), func(r rune) bool { return !unicode.Is(unicode.Han, r) })
+	slices.Sort(han)
+	return a.pictures >= fullPage && len(slices.Compact(han)) >= manyChars
+}
+
+// survey gives the accounts of some pages of an open file.
+type survey struct {
+	document
+	lettering func() structure.Lettering
+}
+
+// survey takes the pages from first up to end. Their shapes are judged as the inspection does it, and only once a page has any.
+func (e *Engine) survey(f File, doc document, first, end int) survey {
+	return survey{doc, sync.OnceValue(func() structure.Lettering {
+		ctx, cancel := context.WithTimeout(context.Background(), e.cfg.Timeout/2)
+		defer cancel()
+		return structure.LetteringOf(ctx, structure.File{Content: f.Content, Size: f.Content.Size()}, first+1, end)
+	})}
+}
+
+// account inspects a page without drawing it.
+func (s survey) account(page int) (account, error) {
+	text, errText := s.text(page)
+	g, err := graphicsOf(s.document, page)
+	if err := errors.Join(errText, err); err != nil {
+		return account{text: text}, err
+	}
+
+	a := account{text: text, pictures: g.pictures, undrawn: g.undrawn, outlines: g.stamped || hasUnknownGlyphs(text)}
+	if !a.needsOCR() && g.shapes {
+		a.outlines = s.lettering().Has(page + 1)
+	}
+	return a, nil
+}
+
+// hasUnknownGlyphs reports a word in a font without Unicode values. A single such glyph is mostly a bullet.
+func hasUnknownGlyphs(text string) bool {
+	inARow := 0
+	for _, r := range text {
+		switch {
+		case unicode.IsSpace(r):
+		case unicode.IsGraphic(r) && r != unicode.ReplacementChar:
+			inARow = 0
+		case inARow > 0:
+			return true
+		default:
+			inARow++
+		}
+	}
+	return false
+}
+
+// drawPage draws a page, and notes all that is missing from it.
+func drawPage(doc document, page, pixels int, notes *Notes) (*image.RGBA, error) {
+	img, err := doc.draw(page, pixels, notes)
+	if err != nil {
+		return nil, err
+	}
+	notes.Incomplete = notes.Incomplete || lacksPicture(doc, page, img.Pix)
+	return img, nil
+}
+
+// lacksSomething reports whether a drawn page may differ from what its author saw, so that reading it proves nothing.
+func (n Notes) lacksSomething() bool { return n.Incomplete || n.Truncated }

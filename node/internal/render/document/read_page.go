@@ -1,0 +1,56 @@
+package document
+
+import (
+	"image"
+	"slices"
+	"strings"
+)
+
+// headPixels is the longer side of a page that is searched for a mark: 150 to 300 dpi on A4.
+const headPixels = ocrPixels * 2 / 3
+
+// reading is what OCR reads on a page.
+type reading struct {
+	lines    []string // from the top down
+	variants []string // other readings of lines, which would interrupt the running text
+	legible  bool     // the page is blank, or most of it has a fair confidence
+}
+
+func (e *Engine) hasPPOCR() bool { return EngineOf(e.cfg.OCR) == PPOCREngine }
+
+// readPage draws a page and reads all of it.
+func (e *Engine) readPage(doc document, page int, notes *Notes) (reading, error) {
+	img, err := drawPage(doc, page, ocrPixels, notes)
+	switch {
+	case err != nil:
+		return reading{}, err
+	case e.hasPPOCR():
+		return e.readWithPPOCR(img, scopePage)
+	}
+	return e.recognise(img)
+}
+
+// readHead draws a page, and returns the lines that may hold a secrecy mark, some in several readings.
+func (e *Engine) readHead(doc document, page int, notes *Notes) (string, error) {
+	if e.hasPPOCR() {
+		img, err := drawPage(doc, page, headPixels, notes)
+		if err != nil {
+			return "", err
+		}
+		read, err := e.readWithPPOCR(img, scopeHead)
+		return strings.Join(slices.Concat(read.lines, read.variants), "\n"), err
+	}
+
+	inks, beneath, err := drawInks(doc, page, notes)
+	if err != nil {
+		return "", err
+	}
+	text, err := e.markLines(inks)
+	if err != nil || beneath == nil {
+		return text, err
+	}
+
+	// By itself: it repeats most characters, which would use up the readings of the others.
+	more, err := e.markLines([]*image.Gray{beneath})
+	return strings.TrimSpace(text + "\n" + more), err
+}
