@@ -17,8 +17,8 @@ type Viewer struct {
 	// FontDir is searched for Chinese fonts beside /usr/share/fonts. Default /usr/local/share/fonts.
 	FontDir string `yaml:"font_dir" is:"path"`
 
-	// Tesseract is the program that reads the text of scans. Without this key, tesseract is used if it is installed with the language chi_sim.
-	// With off or "", scans have no text.
+	// Tesseract is the program that reads the text of scans: the path of a tesseract, or of dengbei-ocr. Without this key, or with the bare
+	// name tesseract, dengbei-ocr is used if it is installed, and else tesseract with the language chi_sim. With off or "", scans have no text.
 	Tesseract string `yaml:"tesseract"`
 
 	// LibreOffice is the program that turns Word and PowerPoint files into pages. Without this key, it is used if it is installed. With off

@@ -51,7 +51,7 @@ func jobKeys(t *testing.T) (keys []string) {
 
 		"setting.auto-approval": "name registrant registrant.* results results.PASS results.MANUAL results.WARN except_batch valid_until",
 
-		"program":  "Tesseract LibreOffice Ghostscript veraPDF xorriso ClamAV",
+		"program":  "dengbei-ocr Tesseract LibreOffice Ghostscript veraPDF xorriso ClamAV",
 		"setting":  "import inspection inspection.scheme inspection.metadata_scheme inspection.clamd inspection.ocr_every_page inspection.units",
 		"field":    "longitude latitude",
 		"severity": "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "vote": "proposed on off", "verdict": "destroy 10 30 permanent",

@@ -14,6 +14,9 @@ func programsOf(c config.Config) (all []proposal) {
 	return all
 }
 
+// isPPOCR reports the program that makes up for a missing Tesseract.
+func isPPOCR(p proposal) bool { return p.Name == programs.PPOCR }
+
 func missingProgram(p proposal) *message.Message {
 	return message.New("proposal.program_missing", "text", p.Name)
 }

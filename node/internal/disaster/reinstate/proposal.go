@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/people/settings"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/logbook"
@@ -103,6 +104,9 @@ func (s *Service) lacking(all, configured []proposal) []proposal {
 			return !a.Active() || !slices.Equal(a.Roles(), p.account().Roles()) || !a.Limits.None() || p.Limits.None()
 		}
 		if p.Kind == policy && !time.Now().Before(p.policy().ValidUntil) {
+			return true
+		}
+		if p.Kind == program && p.Name == programs.Tesseract && slices.ContainsFunc(s.programs, isPPOCR) {
 			return true
 		}
 		present, here := find(configured, p.id())

@@ -17,13 +17,23 @@ import (
 // Off is the value that turns a program off.
 const Off = "off"
 
+// The OCR programs, by their usual names.
+const (
+	PPOCR     = "dengbei-ocr"
+	Tesseract = "Tesseract"
+)
+
 // Find returns a configuration with the programs that its file leaves open. One that has no file stays as it is.
 func Find(ctx context.Context, c config.Config) config.Config {
 	settings := c.Settings()
 	open := func(key string) bool {
 		return c.File() != "" && slices.ContainsFunc(settings, func(s config.Setting) bool { return s.Key == key && s.Line == 0 && s.Value == s.Default })
 	}
-	if open("viewer.tesseract") {
+	// Earlier manuals told operators to write this value. It asks for OCR, and names no installation of it.
+	wantsAnyOCR := open("viewer.tesseract") || c.File() != "" && c.Viewer.Tesseract == "tesseract"
+	if better, err := exec.LookPath(PPOCR); wantsAnyOCR && err == nil {
+		c.Viewer.Tesseract = better
+	} else if open("viewer.tesseract") {
 		c.Viewer.Tesseract = tesseract(ctx)
 	}
 	if office := libreOffice(); office != "" {
@@ -72,7 +82,11 @@ func InUse(c config.Config) (names []string) {
 			names = append(names, name)
 		}
 	}
-	add("Tesseract", c.Viewer.Tesseract)
+	if filepath.Base(c.Viewer.Tesseract) == PPOCR {
+		add(PPOCR, c.Viewer.Tesseract)
+	} else {
+		add(Tesseract, c.Viewer.Tesseract)
+	}
 	add("LibreOffice", c.Viewer.LibreOffice, c.Conversion.LibreOffice)
 	add("Ghostscript", cmp.Or(c.Conversion.Ghostscript, "gs"))
 	add("veraPDF", cmp.Or(c.Conversion.VeraPDF, "verapdf"))

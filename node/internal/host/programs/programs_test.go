@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"dengbei/node/config"
@@ -27,6 +28,22 @@ func TestFind(t *testing.T) {
 		}
 		if c = Find(t.Context(), c); c.Viewer.Tesseract != tt.tesseract || c.Viewer.LibreOffice != tt.office || c.Conversion.LibreOffice != "libreoffice" {
 			t.Errorf("%+v: found %+v and %s", tt, c.Viewer, c.Conversion.LibreOffice)
+		}
+	}
+}
+
+func TestFindPrefersPPOCR(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	better, file := filepath.Join(dir, PPOCR), filepath.Join(dir, "node.yaml")
+	for viewer, want := range map[string]string{"": better, "tesseract: tesseract": better, "tesseract: /opt/ocr": "/opt/ocr", "tesseract: off": ""} {
+		unwritten := errors.Join(os.WriteFile(better, nil, 0o700), os.WriteFile(file, []byte("data_dir: d\ncentre: '330102'\nviewer: {"+viewer+"}"), 0o600))
+		c, err := config.Load(file)
+		if err := errors.Join(unwritten, err); err != nil {
+			t.Fatal(err)
+		}
+		if c = Find(t.Context(), c); c.Viewer.Tesseract != want || slices.Contains(InUse(c), PPOCR) != (want == better) {
+			t.Errorf("with %q it finds %q, and uses %v; want %q", viewer, c.Viewer.Tesseract, InUse(c), want)
 		}
 	}
 }
