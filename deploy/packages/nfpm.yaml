@@ -22,7 +22,7 @@ scripts:
   postinstall: deploy/packages/installed.sh
   preremove: deploy/packages/removing.sh
 overrides:
-  deb: {depends: [passwd], recommends: [fonts-wqy-microhei, xorriso], suggests: [fonts-arphic-uming, fonts-arphic-ukai, tesseract-ocr-chi-sim, libreoffice-writer, libreoffice-calc, libreoffice-impress, ghostscript]}
-  rpm: {depends: [/usr/sbin/useradd], recommends: [wqy-microhei-fonts, xorriso]}
+  deb: {depends: [passwd], recommends: [dengbei-ocr, fonts-wqy-microhei, xorriso], suggests: [fonts-arphic-uming, fonts-arphic-ukai, tesseract-ocr-chi-sim, libreoffice-writer, libreoffice-calc, libreoffice-impress, ghostscript]}
+  rpm: {depends: [/usr/sbin/useradd], recommends: [dengbei-ocr, wqy-microhei-fonts, xorriso]}
 deb: {signature: {key_file: "${DENGBEI_SIGNING_KEY}"}}
 rpm: {buildhost: dengbei, signature: {key_file: "${DENGBEI_SIGNING_KEY}"}}

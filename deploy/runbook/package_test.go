@@ -24,7 +24,7 @@ const borrowed = `mkdir -p debian/{usr,etc,var/lib/dpkg,var/cache,var/log,srv,ro
 	cp -L /etc/{os-release,passwd,group,login.defs,nsswitch.conf,sudoers,ld.so.cache} debian/etc/; pwconv --root $PWD/debian
 	for dir in /etc/{alternatives,pam.d,security,fonts,ghostscript,libreoffice} /var/lib/{ghostscript,libreoffice} /var/cache/fontconfig; do
 		[ ! -e $dir ] || cp -a --parents $dir debian/; done
-	dpkg --status passwd >debian/var/lib/dpkg/status`
+	dpkg --status passwd libc6 libstdc++6 >debian/var/lib/dpkg/status`
 
 // TestPackage does a centre's job with the package as it is installed, under systemd.
 func TestPackage(t *testing.T) {
@@ -43,7 +43,7 @@ func TestPackage(t *testing.T) {
 	s.host(`git clone -q --shared %q old; git -C old checkout -q %s; build=%[1]q/deploy/packages/build
 		export GNUPGHOME=$(mktemp -d); trap 'gpgconf --kill all; rm -rf $GNUPGHOME' EXIT
 		gpg -q --batch --passphrase '' --quick-generate-key builder rsa2048; gpg -a --export-secret-keys >key.asc; gpg -a --export >safe/builder.asc
-		DENGBEI_SOURCE=$PWD/old DENGBEI_PROGRAMS=%[3]q KINDS=deb $build safe/old; DENGBEI_SIGNING_KEY=$PWD/key.asc $build safe
+		DENGBEI_SOURCE=$PWD/old DENGBEI_PROGRAMS=%[3]q KINDS=deb OCR=no $build safe/old; DENGBEI_SIGNING_KEY=$PWD/key.asc $build safe
 		cd safe; gpg --verify SHA256SUMS.asc; sha256sum --check SHA256SUMS
 		mkdir record; printf '{\\rtf1 Minutes of the pension committee}' >record/minutes.rtf
 		convert -size 1400x400 xc:white -font /usr/share/fonts/truetype/wqy/wqy-microhei.ttc -pointsize 64 -annotate +100+200 '关于发放养老保险的通知' record/scan.png`,
@@ -52,16 +52,17 @@ func TestPackage(t *testing.T) {
 	number := m.upgradeFromRelease()
 	m.viewAndConvert(number)
 	m.confineWithoutLandlock()
+	m.readWithPPOCR()
 	m.addVolume(number)
 	m.reachSockets()
 	m.run(`grep -q pkg:golang/github.com/hashicorp/raft@ /usr/share/doc/dengbei/sbom.cdx.json`)
-	m.run("dpkg --purge dengbei")
+	m.run("dpkg --purge dengbei dengbei-ocr")
 	m.wantRemoved()
 
 	m.run("rm -rf /var/lib/dengbei /etc/dengbei; rpm --import builder.asc; rpm --checksig dengbei-*.rpm | grep 'signatures OK'")
-	m.run("rpm --install --nodeps dengbei-*.rpm; rpm --verify --nodeps dengbei") // dpkg has installed what it depends on
+	m.run("rpm --install --nodeps dengbei-*.rpm; rpm --verify --nodeps dengbei dengbei-ocr; dengbei-ocr --check") // dpkg has installed what it depends on
 	m.setUpOnPort443()
-	m.run("rpm --erase dengbei")
+	m.run("rpm --erase dengbei dengbei-ocr")
 	m.wantRemoved()
 }
 
@@ -84,11 +85,15 @@ func (m *machine) submitFolder(name string) (number string) {
 	return regexp.MustCompile(`330102-\d{4}-\d+-\w`).FindString(m.run(asUnit("submit %s --wait published", name)))
 }
 
-// viewAndConvert uses LibreOffice and Tesseract, which no file names.
-func (m *machine) viewAndConvert(number string) {
+func (m *machine) waitUntilFound(number string) {
 	found := dengbei("item list --text 养老保险")
 	m.run(fmt.Sprintf("for i in $(seq 240); do if %s | grep -q %s; then break; fi; sleep 1; done", found, number)) // OCR runs behind other work
 	m.says(found, number)
+}
+
+// viewAndConvert uses LibreOffice and Tesseract, which no file names.
+func (m *machine) viewAndConvert(number string) {
+	m.waitUntilFound(number)
 	var page struct {
 		JPEG  []byte
 		Notes []string

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"dengbei/deploy/bench/process"
@@ -46,13 +47,14 @@ func (c *centre) asUnit(args ...string) []string {
 	return append(args, "--node", c.Config.Peer.Listen, "--credential", c.network.Path("registrants", c.Code))
 }
 
-// makeSearchable returns the time from a folder's registration until each of its pages is found.
-func (c *centre) makeSearchable(ctx context.Context, folder string, pages int) (time.Duration, error) {
+// makeSearchable returns the time from a folder's registration until each of its pages is found, and what that costs the node and its workers.
+func (c *centre) makeSearchable(ctx context.Context, folder string, pages int) (wall, cpu time.Duration, _ error) {
 	if err := c.network.CLI(ctx, nil, c.asUnit("submit", folder, "--wait", "published")...); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 
-	began := time.Now()
+	self := strconv.Itoa(os.Getpid())
+	began, before := time.Now(), descendantsCPU(self)
 	err := until(func() (bool, error) {
 		found, err := c.unit.ItemSearch.List(ctx, &nodepb.ListItemsRequest{Text: commonWord, Limit: 1})
 		for _, hit := range found.GetHits() {
@@ -61,7 +63,7 @@ func (c *centre) makeSearchable(ctx context.Context, folder string, pages int) (
 		}
 		return int(found.GetCount()) == pages, err
 	})
-	return time.Since(began), err
+	return time.Since(began), descendantsCPU(self) - before, err
 }
 
 // waits are the times that a person has waited.
