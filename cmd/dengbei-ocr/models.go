@@ -26,6 +26,8 @@ var (
 	alphabetFile    = pinnedFile{"ppocr_keys_v1.txt", "28b2362ad4ab2dc38769aa72feb535e3a9ddb3fd2a7585a05920e6393b1dc7f7"}
 )
 
+const detectionOutput, recognitionOutput = "sigmoid_0.tmp_0", "softmax_11.tmp_0"
+
 func (f pinnedFile) read(dir string) ([]byte, error) {
 	path := filepath.Join(dir, f.name)
 	content, err := os.ReadFile(path)
@@ -45,8 +47,8 @@ func loadReader(dir string) (*ppocr.Reader, error) {
 		return nil, err
 	}
 
-	detector, errDetector := loadModel(dir, detectionFile, "sigmoid_0.tmp_0")
-	recogniser, errRecogniser := loadModel(dir, recognitionFile, "softmax_11.tmp_0")
+	detector, errDetector := loadModel(dir, detectionFile, detectionOutput)
+	recogniser, errRecogniser := loadModel(dir, recognitionFile, recognitionOutput)
 	alphabet, errAlphabet := alphabetFile.read(dir)
 	if err := errors.Join(errDetector, errRecogniser, errAlphabet); err != nil {
 		return nil, err
@@ -54,7 +56,6 @@ func loadReader(dir string) (*ppocr.Reader, error) {
 	return ppocr.NewReader(detector, recogniser, strings.Split(string(alphabet), "\n")), nil
 }
 
-// loadModel returns a model that runs on one thread. The node has a worker for each processor, which wastes less time than shared pages do.
 func loadModel(dir string, f pinnedFile, output string) (ppocr.Model, error) {
 	content, err := f.read(dir)
 	if err != nil {
@@ -63,7 +64,11 @@ func loadModel(dir string, f pinnedFile, output string) (ppocr.Model, error) {
 	if content, err = fuse.Model(content); err != nil {
 		return nil, err
 	}
+	return newModel(content, output)
+}
 
+// newModel returns a model that runs on one thread. The node has a worker for each processor, which wastes less time than shared pages do.
+func newModel(content []byte, output string) (ppocr.Model, error) {
 	options, err := ort.NewSessionOptions()
 	if err != nil {
 		return nil, err
