@@ -65,6 +65,8 @@ func TestPPOCRReadsLayouts(t *testing.T) {
 	downwards.print("密", 60, 90, 0, 20, 0, blackInk, 0)
 	downwards.print("第十二号", 480, 50, 0, 20, 0, blackInk, 0)
 	downwards.print(prose, 297, 200, 0.5, 16, 0, blackInk, 0)
+	form := sheet(t, 595, 842, 0)
+	form.print("编号：0655　密级：绝密　类别：文书", 297, 60, 0.5, 14, 0, blackInk, 0)
 
 	for name, tt := range map[string]struct {
 		page       samplePage
@@ -73,6 +75,7 @@ func TestPPOCRReadsLayouts(t *testing.T) {
 		"vertical":  {vertical, "公函\n查本縣第三區鄉長\n着由劉", ""},
 		"slanting":  {slanting, prose + "\n" + prose, ""},
 		"columns":   {columns, "诸葛长风为\n水利局", ""},
+		"form":      {form, "绝密 类别", "绝密"},
 		"stamped":   {stamped, "建设管理", "机密"},
 		"downwards": {downwards, prose, "秘密"},
 	} {

@@ -223,7 +223,11 @@ func (f *Finder) judge(at place, line string, inForm bool) (mark string, bare bo
 	if (f.sawLabel || isPair) && !isProse {
 		parts = append(parts, strings.Split(words, "|")...)
 	}
-	i := slices.IndexFunc(parts, func(s string) bool { return ownLine.MatchString(s) && !numbered.MatchString(s) })
+	isListRow := f.recognised && !f.sawLabel && listRow.MatchString(line)
+	i := slices.IndexFunc(parts, func(s string) bool {
+		isEntry := numbered.MatchString(s) || isListRow && topic.MatchString(s)
+		return ownLine.MatchString(s) && !isEntry
+	})
 	if i < 0 {
 		for cell := range strings.SplitSeq(line, "\t") {
 			mark = cmp.Or(mark, titled(cell, prominent))

@@ -31,9 +31,12 @@ var (
 	ownLine = regexp.MustCompile(`^` + beside + `(?:` + level + `(?:级?(?:文件|资料|材料|件)?|级国家秘密)(?:[A-Za-z]` + term + `)?` + beside + `)+` + fileRef + `$`)
 	// misread allows for any character in the star's place, and for specks at the margin.
 	misread  = regexp.MustCompile(`^\P{Han}{0,10}(?:.?` + level + `.{0,3}(?:[0-9lIO]年|` + term + `)|` + level + `[太女大友支交文六丰去夫灾次妇让龙炎克]?\P{Han}{0,6}$)`)
-	labelled = regexp.MustCompile(label + `[:\])】(\[【|_]*(?:国家)?(` + level + `级?(?:[★*(]?` + term + `|[★*]|[^\pL/、□☑]|$|文件$|保密期|[编份]号|紧急|缓急))`)
+	labelled = regexp.MustCompile(label + `[:\])】(\[【|_]*(?:国家)?(` + level + `级?(?:[★*(]?` + term + `|[★*]|[^\pL/、□☑]|$|文件$|保密期|[编份]号|紧急|缓急|共\d))`)
 	subject  = regexp.MustCompile(`(?:^|[:\[(【〔<|_—-])[★*]?(` + level + `)(?:级|件|文件|邮件)?(?:$|[:\])】〕>|★*!_—-])`)
 	numbered = regexp.MustCompile(`^\(?\d{1,2}[.、)]`)
+	// In a numbered row of a scanned table, a cell such as 机密文件 names a subject.
+	listRow = regexp.MustCompile(`^[1-9]\d{0,2}\t.*\t.*\t`)
+	topic   = regexp.MustCompile(`^` + level + `(?:文件|资料|材料)$`)
 	// unspecific says that a document is classified in other words than a level.
 	unspecific = regexp.MustCompile(`^[\[(【]?(?:国家` + level + `|涉密(?:文件|资料|材料)?)[\])】]?$`)
 	// catalogue matches the headings of a table that lists documents.

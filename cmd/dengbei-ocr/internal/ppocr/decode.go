@@ -20,13 +20,22 @@ type guess struct {
 }
 
 // run is the frames in a row that have the same likeliest class: the surest of them, and its strongest rival.
-type run struct{ best, rival guess }
+type run struct {
+	best, rival guess
+	frame       int // the first
+}
 
 // decode returns a line without its box.
 func (r *Reader) decode(frames []float32) (l line) {
 	var text, other strings.Builder
 	runs := runsOf(frames, len(r.alphabet))
+	afterGap := gapsOf(runs)
 	for i, this := range runs {
+		if afterGap[i] {
+			text.WriteByte(' ')
+			other.WriteByte(' ')
+		}
+
 		text.WriteString(r.alphabet[this.best.class])
 		if this.best.class != blank {
 			l.characters, l.confidence = l.characters+1, l.confidence+float64(this.best.likelihood)
@@ -51,13 +60,39 @@ func (r *Reader) decode(frames []float32) (l line) {
 	return l
 }
 
+// gapsOf returns the runs that have room for a further character before them. The recogniser mostly reads no blank between Chinese
+// words, and the fields of a form would run together.
+func gapsOf(runs []run) map[int]bool {
+	const leastPitch, fewest = 4, 4 // frames from one full-width character to the next; characters that show a line's own pitch
+	var characters, distances []int
+	for i, r := range runs {
+		if r.best.class == blank {
+			continue
+		}
+		if len(characters) > 0 {
+			distances = append(distances, r.frame-runs[characters[len(characters)-1]].frame)
+		}
+		characters = append(characters, i)
+	}
+	if len(characters) < fewest {
+		return nil
+	}
+
+	pitch, gaps := max(slices.Sorted(slices.Values(distances))[len(distances)*2/3], leastPitch), map[int]bool{}
+	for i, distance := range distances {
+		gaps[characters[i+1]] = 4*distance > 7*pitch
+	}
+	return gaps
+}
+
 func isHan(s string) bool {
 	return strings.ContainsFunc(s, func(r rune) bool { return unicode.Is(unicode.Han, r) })
 }
 
 func runsOf(frames []float32, classes int) (runs []run) {
-	for frame := range slices.Chunk(frames, classes) {
-		this := runOf(frame)
+	for i := range len(frames) / classes {
+		this := runOf(frames[i*classes:][:classes])
+		this.frame = i
 		if len(runs) == 0 || runs[len(runs)-1].best.class != this.best.class {
 			runs = append(runs, this)
 			continue

@@ -17,7 +17,11 @@ type Reader struct {
 
 // NewReader takes the models, and the characters of the recogniser's dictionary.
 func NewReader(detector, recogniser Model, characters []string) *Reader {
-	return &Reader{detector, recogniser, slices.Concat([]string{""}, characters, []string{" "})}
+	alphabet := slices.Concat([]string{""}, characters, []string{" "})
+	if i := slices.Index(alphabet, "丨"); i >= 0 { // on a page it is the rule of a table
+		alphabet[i] = "|"
+	}
+	return &Reader{detector, recogniser, alphabet}
 }
 
 // Scope says how much of a page is read.

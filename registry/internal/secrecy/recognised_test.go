@@ -1,0 +1,17 @@
+package secrecy
+
+import "testing"
+
+func TestRecognisedRows(t *testing.T) {
+	for text, want := range map[string]string{
+		"编号：0655密级：绝密共3页":                  "绝密",
+		"2\t宋伟玉\t审核\t姜锦磊\t机密文件":            "",
+		"2\t宋伟玉\t审核\t姜锦磊\t机密":              "机密",
+		"0012\t机密文件\t特急\t第1页":              "机密",
+		"序号\t姓名\t事由\t密级\n2\t宋伟玉\t审核\t机密文件": "机密",
+	} {
+		if got := Recognised(text); got != want {
+			t.Errorf("Recognised(%q) = %q; want %q", text, got, want)
+		}
+	}
+}
