@@ -149,6 +149,21 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("classified", staff, page)
 			o.says(o.page("registrar", page), "records/purge?id="+rec.GetNumber())
 		},
+		"unread": func(t *testing.T, o *office) {
+			rec := o.Delivered(t, intake.Record{Title: "文书"}, map[string]string{"章程.txt": servicetest.Scanned("海塘")})
+			o.ListItems(t)
+			o.Indexed(t, o.WithoutOCR())
+			id := servicetest.ItemID(rec, 1)
+			request := o.Asks("", &nodepb.Selection{Items: []string{id}})
+			request.Signature, request.Recipient, request.Basis = nil, "王女士", "介绍信"
+
+			page := "/uses/" + o.Approved(t, o.as("registrar"), request)
+			o.waits("unread", staff, page, "未能识别的页面")
+			o.says(o.page("registrar", page), `name="release" value="`+id+`"`, "release=1")
+
+			o.open("registrar", page, "verdict=approve&release="+id, http.StatusOK)
+			o.waits("unread", "")
+		},
 		"certificate use request approval verification": func(t *testing.T, o *office) {
 			o.Accepted(t, "尚未发证")
 			o.Register(t)
