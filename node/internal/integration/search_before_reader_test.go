@@ -10,9 +10,12 @@ import (
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
 )
 
 // unreadScans has OCR that is paused and has read nothing. The first item has a mark on its third page, and the second an illegible page.
@@ -105,5 +108,31 @@ func TestAnImportIsSearchedBeforeItIsRestoredForAReader(t *testing.T) {
 	isMarked := func(f *nodepb.RestoredFile) bool { return strings.Contains(f.GetPath(), "Z1-7/1/") }
 	if slices.ContainsFunc(got.Files, isMarked) || len(got.Files) == 0 || len(got.Missing) != 1 {
 		t.Errorf("the reader gets %v, and lacks %v; want all but the marked item", got.Files, got.Missing)
+	}
+}
+
+func TestAMarkInAnAccompanyingFileCanBeAnswered(t *testing.T) {
+	t.Parallel()
+	centre := servicetest.NewCentre(t, servicetest.Waiting(0))
+	ocr := centre.UseOCR()
+	rec := centre.Delivered(t, intake.Record{Title: "文书", Form: "table+zip"}, servicetest.Zipped(t, map[string]string{
+		"目录.csv": "档号,题名,日期,保管期限\nA,章程,19900305,永久\n", "A.txt": "正文", "说明.txt": servicetest.Scanned(servicetest.MarkedPage),
+	}))
+	centre.ListItems(t)
+	centre.Indexed(t, ocr.Service)
+
+	var all []registry.Version
+	must(t, centre.Lists.EachCurrent(t.Context(), rec, func(c *itemlist.Current) error { all = append(all, c.Version()); return nil }))
+	must(t, errorOf(ocr.SearchNow(t.Context(), all...)))
+
+	officer := centre.Caller(t, "registrar", identity.Registrar)
+	status, err := ocr.Show(officer, &nodepb.ShowFullTextRequest{})
+	if err != nil || len(status.GetWithheld()) != 1 || status.GetWithheld()[0].GetTitle() != "说明" {
+		t.Fatalf("the officers are asked about %v, %v; want the accompanying file", status.GetWithheld(), err)
+	}
+	asked := status.GetWithheld()[0]
+	status, err = ocr.Answer(officer, &nodepb.AnswerMarksRequest{Item: asked.GetId(), Marks: []string{asked.GetMarks()[0].GetId()}, Answer: "cleared", Reason: "已解密"})
+	if err != nil || len(status.GetWithheld()) > 0 {
+		t.Errorf("after the answer: %v, %v", status.GetWithheld(), err)
 	}
 }

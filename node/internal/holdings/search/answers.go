@@ -71,12 +71,30 @@ func (s *Service) listWithheld(ctx context.Context, only string) (views []*nodep
 			v.Marks = append(v.Marks, &nodepb.FoundMark{Id: markID(m), Path: m.Path, Member: m.Member, Page: uint32(m.Page), Text: m.Text})
 		}
 		known, unindexed := s.cfg.Index.Item(ctx, q.Record, q.Ordinal)
+		if unindexed == nil && known.ID.Record == "" {
+			known = s.accompanying(ctx, q)
+		}
 		v.Id, v.Title = known.ID.String(), call.Clip(known.Item.Title, 150)
 		if err = unindexed; known.ID.Record != "" {
 			views = append(views, v)
 		}
 	}
 	return views, err
+}
+
+// accompanying returns the file that a question is about, if that belongs to no item. The index has no such files, but a restore for a
+// reader searches them.
+func (s *Service) accompanying(ctx context.Context, q itemindex.Question) itemindex.Known {
+	rec, err := s.cfg.Ledger.State().RecordBySeq(q.Record)
+	if err != nil || storage.NotDestroyed(rec) != nil {
+		return itemindex.Known{}
+	}
+
+	found, _ := s.cfg.Lists.FindCurrent(ctx, rec, q.Ordinal) // a missing list is a task of its own
+	if len(found) == 0 || !found[0].Item.Accompanying {
+		return itemindex.Known{}
+	}
+	return itemindex.Known{ID: found[0].ID, Item: *found[0].Item}
 }
 
 func (s *Service) firstQuestions(ctx context.Context) ([]itemindex.Question, error) {

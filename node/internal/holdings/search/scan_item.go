@@ -17,7 +17,6 @@ type scannedItem struct {
 	readers  int
 	closed   bool              // a reader has left, so a further one would find nothing to do
 	complete bool              // a reader has reached the end, or failed
-	searched bool              // no page was left to read when its text was indexed
 	err      error             // of its readers
 	skipped  []<-chan struct{} // closed when a page that another reader had claimed is done
 }
@@ -64,10 +63,7 @@ func (round *scanRound) readItem(ctx context.Context, it *scannedItem, e itemind
 	if e.Reread {
 		return true, files.noteReread(ctx, e, it.err)
 	}
-
-	var err error
-	it.searched, err = files.indexScanned(ctx, e, it.err)
-	return true, err
+	return true, files.indexScanned(ctx, e, it.err)
 }
 
 // noteReread ends the work on an item that was read again. After an error of the machine it is tried again, and keeps its text meanwhile.
@@ -81,12 +77,11 @@ func (r *recordFiles) noteReread(ctx context.Context, e itemindex.Extraction, er
 	return errors.Join(err, r.cfg.Index.NoteReread(ctx, e))
 }
 
-// indexScanned stores the text of an item whose reading has ended with err, and reports whether no page is left to read.
-func (r *recordFiles) indexScanned(ctx context.Context, e itemindex.Extraction, err error) (searched bool, _ error) {
+// indexScanned stores the text of an item whose reading has ended with err.
+func (r *recordFiles) indexScanned(ctx context.Context, e itemindex.Extraction, err error) error {
 	if err == nil {
 		err = r.text(ctx, &e)
 	}
-	searched = err == nil && e.Waiting == 0
 
 	if e.Failures++; err == nil && e.Failures >= textAttempts { // the rest stays unread
 		e.Waiting = 0
@@ -99,7 +94,7 @@ func (r *recordFiles) indexScanned(ctx context.Context, e itemindex.Extraction, 
 	if r.knownAbsent(e.Record, err) {
 		err = nil
 	}
-	return searched, errors.Join(err, r.putText(ctx, []itemindex.Extraction{e}))
+	return errors.Join(err, r.putText(ctx, []itemindex.Extraction{e}))
 }
 
 // scanReader gives the files of an item to a worker, one after the other.
