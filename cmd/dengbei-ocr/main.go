@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 
 	"dengbei/cmd/dengbei-ocr/internal/ppocr"
@@ -42,6 +43,7 @@ func run(checkOnly bool) error {
 		return err
 	}
 
+	debug.SetGCPercent(20) // the heap is a few large pictures, and the worker limits memory
 	in, out := bufio.NewReader(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		page, scope, err := readRequest(in)

@@ -84,7 +84,7 @@ func (e *examination) node(ctx context.Context) {
 		e.jobs(nil)
 		return
 	}
-	e.ocr(running)
+	e.ocr(ctx, running)
 	e.versions(running, members.GetMembers())
 	e.alarms(alarms.GetAlarms())
 	e.jobs(state.GetJobs())

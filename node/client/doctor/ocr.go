@@ -1,15 +1,19 @@
 package doctor
 
 import (
+	"bytes"
+	"context"
+	"os/exec"
 	"slices"
 	"strconv"
+	"time"
 
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
 )
 
 // ocr says which engine reads, by the program that the node has found at its start.
-func (e *examination) ocr(running *nodepb.SettingsReply) {
+func (e *examination) ocr(ctx context.Context, running *nodepb.SettingsReply) {
 	const check, install = "ocr", "install the package dengbei-ocr, name no other program in viewer.tesseract, and restart the node"
 	i := slices.IndexFunc(running.GetSettings(), func(s *nodepb.Setting) bool { return s.GetKey() == "viewer.tesseract" })
 	if i < 0 {
@@ -25,7 +29,13 @@ func (e *examination) ocr(running *nodepb.SettingsReply) {
 	case program == "":
 		e.find(check, Look, install, "no OCR is installed, so scans have no text and wait for an officer")
 	case render.EngineOf(program) == render.PPOCREngine:
-		e.find(check, Good, "", "%s reads scans (%s)", render.PPOCREngine, program)
+		limited, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		if said, err := exec.CommandContext(limited, program, "--check").CombinedOutput(); err != nil {
+			e.find(check, Bad, install, "no scan is read, because %s fails: %v: %.300s", program, err, bytes.TrimSpace(said))
+		} else {
+			e.find(check, Good, "", "%s reads scans (%s)", render.PPOCREngine, program)
+		}
 	default:
 		e.find(check, Look, install, "Tesseract reads scans (%s), and misses many names", program)
 	}

@@ -90,6 +90,31 @@ func TestPPOCRReadsLayouts(t *testing.T) {
 	}
 }
 
+func TestPPOCRFindsOldAndTickedMarks(t *testing.T) {
+	r := openWithPPOCR(t)
+	for text, want := range map[string]string{
+		"絕密": "绝密", "絕\n密": "绝密", "密機": "机密", "密　絕": "绝密", "机　　　　密": "机密", "保密": "", "高密": "",
+		"□绝密　□机密　□秘密": "", "□绝密　■机密　□秘密": "机密", "密级：■公开 □秘密 □机密": "",
+	} {
+		p := sheet(t, 300, 200, 0)
+		for i, line := range strings.Split(text, "\n") {
+			p.print(line, 180, 350+22*float64(i), 0, 18, 0, blackInk, 0)
+		}
+		p.print("同意张建国同志负责该项工程", 297, 480, 0.5, 16, 0, blackInk, 0)
+		if head := headText(t, r, "a.jpg", p.scanned(0)); fournature.RecognisedMark(head) != want {
+			t.Errorf("%q is read as %q; want the mark %q", text, head, want)
+		}
+	}
+}
+
+func TestPPOCRReadsASmallStampInAWordFile(t *testing.T) {
+	r, p := openWithPPOCR(t), sheet(t, 40, 24, 0)
+	p.print("机密", 297, 421, 0.5, 14, 0, redInk, 0)
+	if head := headText(t, r, "a.docx", []byte(docxShowing(t, string(p.scanned(0))))); fournature.RecognisedMark(head) != "机密" {
+		t.Errorf("the head is %q", head)
+	}
+}
+
 func TestPPOCRReadsALongPictureInStrips(t *testing.T) {
 	r, p := openWithPPOCR(t), sheet(t, 180, 3000, 0)
 	var want []string
@@ -102,16 +127,21 @@ func TestPPOCRReadsALongPictureInStrips(t *testing.T) {
 	}
 }
 
-func TestPPOCRTellsABlankPageFromNoise(t *testing.T) {
-	r, noise := openWithPPOCR(t), sheet(t, 300, 300, 0)
-	if s := recognised(t, r, "a.jpg", noise.scanned(40))[0]; !s.Legible || len(s.Lines) > 0 {
-		t.Errorf("grainy paper: %+v", s)
+func TestPPOCRTellsABlankPageFromAnIllegibleOne(t *testing.T) {
+	r, black, blurred := openWithPPOCR(t), sheet(t, 300, 300, 0), sheet(t, 300, 300, 0)
+	draw.Draw(black.img, black.img.Rect, image.Black, image.Point{}, draw.Src)
+	for i := range 12 { // lines over each other
+		blurred.print("同意张建国同志负责该项工程", 297+7*float64(i%2), 320+36*float64(i/2)+2*float64(i%2), 0.5, 16, 0, blackInk, 0)
+		blurred.print("请按照有关规定认真组织实施", 300+7*float64(i%2), 320+36*float64(i/2), 0.5, 16, 0, blackInk, 0)
 	}
-	for i := range noise.img.Pix {
-		noise.img.Pix[i] = 255
-	}
-	if s := recognised(t, r, "a.jpg", noise.scanned(255))[0]; s.Legible {
-		t.Errorf("noise: %+v", s)
+
+	for name, tt := range map[string]struct {
+		jpeg    []byte
+		legible bool
+	}{"grainy paper": {sheet(t, 300, 300, 0).scanned(40), true}, "black": {black.scanned(0), false}, "smeared": {blurred.scanned(0), false}} {
+		if s := recognised(t, r, "a.jpg", tt.jpeg)[0]; s.Legible != tt.legible {
+			t.Errorf("%s: %+v", name, s)
+		}
 	}
 }
 

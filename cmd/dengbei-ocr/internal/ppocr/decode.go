@@ -37,6 +37,9 @@ func (r *Reader) decode(frames []float32) (l line) {
 		}
 
 		text.WriteString(r.alphabet[this.best.class])
+		if character := r.alphabet[this.best.class]; this.best.likelihood >= sureConfidence && isHan(character) {
+			l.sure += character
+		}
 		if this.best.class != blank {
 			l.characters, l.confidence = l.characters+1, l.confidence+float64(this.best.likelihood)
 		}
@@ -50,8 +53,9 @@ func (r *Reader) decode(frames []float32) (l line) {
 		}
 	}
 
+	l.level, l.levelWords = r.levelIn(frames), r.levelWordsOf(runs, len(frames)/len(r.alphabet))
 	if l.text = strings.TrimSpace(text.String()); l.text == "" {
-		return line{}
+		return line{level: l.level}
 	}
 	l.confidence /= float64(l.characters)
 	if other.String() != text.String() {

@@ -27,7 +27,7 @@ func (p *page) findLines() ([]box, error) {
 		}
 
 		wanted := p.scale
-		if len(boxes) == 0 && enlargements == 0 && p.hasInk() {
+		if len(boxes) == 0 && enlargements == 0 && !p.isBlank() {
 			wanted = min(2*p.scale, 1)
 		} else if low := lowLineHeight(boxes); len(boxes) > 0 && low*p.scale < leastLinePixels {
 			wanted = goodLinePixels / low

@@ -32,23 +32,6 @@ func inReadingOrder(lines []line, direction vector) (texts []string) {
 	return texts
 }
 
-// downwardMarks joins each lone 密 with a lone character above it. Other cells of their rows would stand between them.
-func downwardMarks(lines []line, direction vector) (words []string) {
-	for _, last := range lines {
-		if last.text != "密" {
-			continue
-		}
-		for _, first := range lines {
-			offset := last.centre.minus(first.centre).times(1 / last.height)
-			aside, below := offset.dot(direction), offset.dot(direction.clockwise())
-			if first.characters == 1 && max(aside, -aside) < 0.5 && below > 0.5 && below < 4 {
-				words = append(words, first.text+last.text)
-			}
-		}
-	}
-	return words
-}
-
 func rowsOf(lines []line, direction vector) (rows [][]*cell) {
 	var cells []*cell
 	for _, l := range lines {

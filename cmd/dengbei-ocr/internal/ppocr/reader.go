@@ -13,6 +13,7 @@ type Model func(planes []float32, width, height int) ([]float32, error)
 type Reader struct {
 	detector, recogniser Model
 	alphabet             []string // by the recogniser's classes
+	levels               []int    // the classes that make a secrecy level before 密
 }
 
 // NewReader takes the models, and the characters of the recogniser's dictionary.
@@ -21,7 +22,7 @@ func NewReader(detector, recogniser Model, characters []string) *Reader {
 	if i := slices.Index(alphabet, "丨"); i >= 0 { // on a page it is the rule of a table
 		alphabet[i] = "|"
 	}
-	return &Reader{detector, recogniser, alphabet}
+	return &Reader{detector, recogniser, alphabet, levelClasses(alphabet)}
 }
 
 // Scope says how much of a page is read.
@@ -78,15 +79,13 @@ func (r *Reader) Read(img *image.RGBA, scope Scope) (Text, error) {
 		return Text{}, err
 	}
 
-	text := Text{Legible: isLegible(lines)}
-	if lines = slices.DeleteFunc(lines, line.isPoor); len(lines) == 0 {
-		text.Legible = text.Legible && p.isPaper()
-	}
+	ticked := p.readCheckBoxes(lines)
+	text := Text{Legible: p.isLegible(lines), Variants: append(ticked, marksOf(slices.Concat(lines, stamps))...)}
+	lines, stamps = slices.DeleteFunc(lines, line.isPoor), slices.DeleteFunc(stamps, line.isPoor)
 	text.Lines = inReadingOrder(lines, p.direction)
 	for _, l := range lines {
 		text.Variants = append(text.Variants, l.variants...)
 	}
-	text.Variants = append(text.Variants, downwardMarks(lines, p.direction)...)
 	for _, l := range stamps {
 		text.Variants = slices.Concat(text.Variants, []string{l.text}, l.variants)
 	}
@@ -130,11 +129,16 @@ func (p *page) inScope(b box) bool {
 	return p.scope == WholePage || b.length <= shortLine*b.height || belowMiddle < -whole.extent(down)/6
 }
 
-// isLegible goes by the length of lines. It leaves out the shortest, since a speck or a hole for binding may pass for a character.
-func isLegible(lines []line) bool {
+// isLegible goes by the length of lines. It leaves out the shortest, since a speck or a hole for binding may pass for a character, and
+// what shows through from the other side. A page that is all black has failed to be drawn.
+func (p *page) isLegible(lines []line) bool {
+	if len(lines) == 0 {
+		return !p.isBlack()
+	}
+
 	var all, poor float64
 	for _, l := range lines {
-		if l.length < 3*l.height {
+		if l.length < 3*l.height || l.isPoor() && p.isFaint(l.box) {
 			continue
 		}
 		if all += l.length; l.isPoor() {

@@ -14,7 +14,10 @@ type line struct {
 	characters int
 	confidence float64  // their mean
 	variants   []string // other readings
-	isStamped  bool     // it has both black and coloured ink
+	level      string   // the likeliest first character of a secrecy level, if the line may have one
+	sure       string   // its Chinese characters that are not in doubt
+	levelWords []levelWord
+	isStamped  bool // it has both black and coloured ink
 }
 
 func (l line) isSure() bool { return l.confidence >= sureConfidence }

@@ -23,6 +23,8 @@ func onlyColour(c cutting) cutting {
 	return c.toGrey(func(_, chroma float32) float32 { return min(max(255-2*(chroma-fringe), 0), 255) })
 }
 
+func darkestChannel(lightest, chroma float32) float32 { return lightest - chroma }
+
 // toGrey maps each pixel by its lightest channel and its distance from grey, as they would be on white paper.
 func (c cutting) toGrey(shade func(lightest, chroma float32) float32) cutting {
 	blue, green, red := c.plane(0), c.plane(1), c.plane(2)
@@ -77,20 +79,22 @@ func (p *page) overview(scale float64) cutting {
 	return p.picture.cut(whole, int(whole.length*scale)+1, int(whole.height*scale)+1)
 }
 
-// hasInk reports whether a page shows anything but paper.
-func (p *page) hasInk() bool {
-	const faintShade = 215
-	pixels, _ := p.overview(p.scale / 2).toGrey(func(lightest, chroma float32) float32 { return lightest - chroma }).inked(faintShade)
+// hasInk reports whether a cutting shows anything but paper.
+func (c cutting) hasInk(shade float32) bool {
+	pixels, _ := c.toGrey(darkestChannel).inked(shade)
 	return pixels >= leastInkPixels
 }
 
-// isPaper reports whether a page is light and even but for a few holes, edges or stains. Any other may show text that is too blurred to be found.
-func (p *page) isPaper() bool {
-	all := p.overview(p.scale / 2)
-	isLight := paperOf(all.plane(1)) > 128
-	pixels, _ := all.toGrey(func(lightest, chroma float32) float32 { return lightest - chroma }).inked(inkShade)
-	return isLight && pixels < all.width*all.height/20
+// isBlank looks at a page so small that its grain is gone.
+func (p *page) isBlank() bool { return !p.overview(p.scale / 2).hasInk(215) }
+
+// isFaint reports a line that is hardly darker than light paper.
+func (p *page) isFaint(b box) bool {
+	c := p.cutLine(b)
+	return paperOf(c.plane(1)) > 128 && !c.hasInk(200)
 }
+
+func (p *page) isBlack() bool { return slices.Max(p.overview(p.scale/2).planes) < 32 }
 
 // readBeneathStamp reads a line again without colours, if it has both black and coloured ink.
 func (p *page) readBeneathStamp(l line) (line, error) {
@@ -150,7 +154,7 @@ func (p *page) readOthers(part box, ink ink, read []line) (others []line, _ erro
 		if err != nil {
 			return nil, err
 		}
-		if isNew := !slices.ContainsFunc(read, func(l line) bool { return l.text == other.text }); isNew && !other.isPoor() {
+		if isNew := !slices.ContainsFunc(read, func(l line) bool { return l.text == other.text }); isNew {
 			others = append(others, other)
 		}
 	}
