@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"fmt"
 	"image"
 	"strings"
 	"testing"
@@ -13,12 +14,32 @@ import (
 // An outline has as many curves as a character.
 var outline = "0 0 m " + strings.Repeat("3 5 8 10 13 1 c 8 -5 3 -10 0 -6 c ", 12) + "f"
 
+// withResources returns a sound PDF of one page. Its object 5 is a stream with these entries, which draws an outline.
+func withResources(resources, content, entries string) string {
+	objects := []string{
+		"<</Type/Catalog/Pages 2 0 R>>", "<</Type/Pages/Count 1/Kids[3 0 R]>>",
+		"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R/Resources<<" + resources + ">>>>",
+		fmt.Sprintf("<</Length %d>>\nstream\n%s\nendstream", len(content), content),
+		fmt.Sprintf("<<%s/BBox[0 0 99 99]/Resources<<>>/Length %d>>\nstream\n%s\nendstream", entries, len(outline), outline),
+	}
+	out, xref := "%PDF-1.7\n", "xref\n0 6\n0000000000 65535 f \n"
+	for i, object := range objects {
+		xref += fmt.Sprintf("%010d 00000 n \n", len(out))
+		out += fmt.Sprintf("%d 0 obj\n%s\nendobj\n", i+1, object)
+	}
+	return out + xref + fmt.Sprintf("trailer\n<</Size 6/Root 1 0 R>>\nstartxref\n%d\n%%%%EOF\n", len(out))
+}
+
 func TestViewerAndIndexShareTheAccountOfAPage(t *testing.T) {
 	r := open(t, Config{Timeout: 5 * time.Minute})
 	const text = "BT /F 16 Tf 72 400 Td <901A77E5> Tj ET "
 	scan, body := asJPEG(t, image.NewRGBA(image.Rect(0, 0, 64, 64))), strings.Repeat(pdfLines(20, 500, digitiserStamp), 9)
 	spoilt := strings.Replace(squarePDF(scan, "", body+"/S Do"), scan, strings.Repeat("x", len(scan)), 1)
 	ofdPath := `<ofd:PathObject Boundary="20 10 12 6"><ofd:AbbreviatedData>M 0 0 ` + strings.Repeat("Q 3 5 8 6 Q 8 1 0 0 ", 12) + `</ofd:AbbreviatedData></ofd:PathObject>`
+	var blocks strings.Builder // a character of 150 points
+	for i := range 40 {
+		fmt.Fprintf(&blocks, "%d %d 3 3 re f ", 200+i*4, 300+i*17%40*4)
+	}
 
 	for name, tt := range map[string]struct {
 		content         string
@@ -31,6 +52,13 @@ func TestViewerAndIndexShareTheAccountOfAPage(t *testing.T) {
 		"no xref table.pdf": {squarePDF("", "", body+"1 0 0 1 72 580 cm "+outline), 1, 1, false},
 		"small stamp.pdf":   {squarePDF(scan, "", body+".05 0 0 .05 0 0 cm /S Do"), 1, 1, false},
 		"spoilt scan.pdf":   {spoilt, 1, 1, true},
+		"pattern.pdf":       {withResources("/Pattern<</P 5 0 R>>", "/Pattern cs /P scn 0 0 99 99 re f", "/PatternType 1/PaintType 1/TilingType 1/XStep 99/YStep 99"), 1, 1, false},
+		"soft mask.pdf":     {withResources("/ExtGState<</G<</SMask<</S/Alpha/G 5 0 R>>>>>>", "/G gs 0 0 99 99 re f", "/Subtype/Form/Group<</S/Transparency>>"), 1, 1, false},
+		"type 3.pdf": {withResources("/Font<</T<</Type/Font/Subtype/Type3/FontBBox[0 0 99 99]/FontMatrix[.01 0 0 .01 0 0]/FirstChar 65/LastChar 65/Widths[99]"+
+			"/Encoding<</Differences[65/A]>>/CharProcs<</A 5 0 R>>>>>>", "BT /T 16 Tf (AA) Tj ET", ""), 1, 1, false},
+		"large blocks.pdf":  {string(structuretest.DrawnPDF(text + blocks.String())), 1, 1, false},
+		"lost picture.pdf":  {string(structuretest.DrawnPDF("/I Do")), 1, 1, true},
+		"printed stamp.pdf": {squarePDF("", "/Annots[<</Subtype/Watermark/F 36/Rect[0 0 99 99]/AP<</N 5 0 R>>>>]", body), 1, 1, true},
 		"text.ofd":          {string(structuretest.TextOFD("通知")), 0, 0, false},
 		"one outline.ofd":   {string(structuretest.DrawnOFD(ofdPath, strings.Repeat("通知", 60))), 1, 1, false},
 	} {

@@ -83,6 +83,7 @@ func TestExtractReadsContainersAndMarkup(t *testing.T) {
 func TestAPartHasOnlyItsOwnScans(t *testing.T) {
 	r, file := open(t, Config{}), structuretest.ScannedTIFF()
 	known := []Scan{{Index: 0, Page: 1, Lines: []string{"海塘"}, Legible: true}, {Index: 1, Page: 2, Lines: []string{"水闸"}, Legible: true}}
+	known[0].Engine, known[1].Engine = PPOCREngine, PPOCREngine
 	for _, tt := range []struct {
 		part Part
 		want Extract

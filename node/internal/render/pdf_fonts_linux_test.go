@@ -73,7 +73,8 @@ func TestGBKInASimpleFontIsReadOrCalledIncomplete(t *testing.T) {
 		"Big5":                   {namedFonts(encoded(traditionalchinese.Big5, "關於表彰先進集體的決定與檔案管理辦法"), "MingLiU").bytes(), ""},
 	} {
 		got, err := r.Extract(t.Context(), "a.pdf", bytes.NewReader(tt.pdf), int64(len(tt.pdf)), nil, Part{})
-		if text := strings.Join(strings.Fields(got.Text), ""); err != nil || got.Partial != (tt.want == "") || tt.want != "" && text != tt.want {
+		needsOCR := tt.want == "" || name == "no encoding" // the inspection cannot search that one for a mark
+		if text := strings.Join(strings.Fields(got.Text), ""); err != nil || got.Partial != needsOCR || tt.want != "" && text != tt.want {
 			t.Errorf("%s: Extract = %+v, %v; want %q", name, got, err, tt.want)
 		}
 		if page, _ := pageOf(t, r, "a.pdf", tt.pdf, View{Page: 1}); page.Notes.Incomplete != (tt.want == "") {

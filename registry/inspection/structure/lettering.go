@@ -20,15 +20,19 @@ const (
 	minBands       = 10
 	squarePoints   = 32 // each of its 64 columns and rows is half a point wide
 	maxSquares     = 1 << 16
+
+	// Large characters show in squares that are so many times as wide. A narrow table has up to twenty columns and rows in those.
+	largeSquares        = 4
+	minLargeCoordinates = 24
 )
 
 // shapes looks for lettering among the paths of one page. The zero value has seen none.
 type shapes struct {
 	lettered bool
 
-	x, y    float64 // the current point
-	path    outline // the current one
-	squares map[[2]int]square
+	x, y    float64           // the current point
+	path    outline           // the current one
+	squares map[[3]int]square // by column, row and size
 }
 
 // outline is what is known of one path. Its bounds are in points on the page.
@@ -55,10 +59,10 @@ func (o *outline) mayBeCharacter() bool {
 // square has a bit for each of its columns and rows with a corner.
 type square struct{ columns, rows uint64 }
 
-func (q square) isDense() bool {
+func (q square) isDense(coordinates int) bool {
 	const firstOfFour = 0x1111111111111111
 	bands := func(b uint64) int { return bits.OnesCount64((b | b>>1 | b>>2 | b>>3) & firstOfFour) }
-	return min(bits.OnesCount64(q.columns), bits.OnesCount64(q.rows)) >= minCoordinates && max(bands(q.columns), bands(q.rows)) >= minBands
+	return min(bits.OnesCount64(q.columns), bits.OnesCount64(q.rows)) >= coordinates && max(bands(q.columns), bands(q.rows)) >= minBands
 }
 
 // moveTo begins a part of the path. m leads from the coordinates to points on the page.
@@ -66,7 +70,8 @@ func (s *shapes) moveTo(m secrecy.Matrix, x, y float64) {
 	s.x, s.y = x, y
 	at := secrecy.Shift(x, y).Then(m)
 	s.path.include(at[4], at[5])
-	s.noteCorner(at[4], at[5])
+	s.noteCorner(at[4], at[5], 1, minCoordinates)
+	s.noteCorner(at[4]/largeSquares, at[5]/largeSquares, largeSquares, minLargeCoordinates)
 }
 
 func (s *shapes) lineTo(m secrecy.Matrix, x, y float64) {
@@ -87,22 +92,22 @@ func (s *shapes) curveTo(m secrecy.Matrix, x, y float64) {
 func (s *shapes) endPath() { s.lettered, s.path = s.lettered || s.path.mayBeCharacter(), outline{} }
 
 // noteCorner adds a point to the four squares that have it. They overlap by half, so that no character is cut into pieces.
-func (s *shapes) noteCorner(x, y float64) {
+func (s *shapes) noteCorner(x, y float64, size, coordinates int) {
 	const half = squarePoints / 2
 	if s.lettered {
 		return
 	}
 	if s.squares == nil {
-		s.squares = map[[2]int]square{}
+		s.squares = map[[3]int]square{}
 	}
 
 	column, row := int(math.Floor(x/half)), int(math.Floor(y/half))
 	bit := func(position float64, from int) uint64 { return 1 << (int(2*(position-float64(from*half))) & 63) }
-	for _, key := range [][2]int{{column, row}, {column - 1, row}, {column, row - 1}, {column - 1, row - 1}} {
+	for _, key := range [][3]int{{column, row, size}, {column - 1, row, size}, {column, row - 1, size}, {column - 1, row - 1, size}} {
 		q := s.squares[key]
 		q.columns, q.rows = q.columns|bit(x, key[0]), q.rows|bit(y, key[1])
 		s.squares[key] = q
-		s.lettered = s.lettered || q.isDense() || len(s.squares) > maxSquares
+		s.lettered = s.lettered || q.isDense(coordinates) || len(s.squares) > maxSquares
 	}
 }
 
@@ -133,8 +138,8 @@ func (s *shapes) applyPDF(m secrecy.Matrix, operator []byte, operands []pdfToken
 
 // noteLettering notes it for a page, from 1, or with 0 for a part that any page may show.
 func (x *examiner) noteLettering(page int) {
-	if x.lettered == nil {
-		x.lettered = Lettering{}
+	if x.lettered.pages == nil {
+		x.lettered = Lettering{map[int]bool{}, map[int]bool{}}
 	}
-	x.lettered[page], x.textLeft, x.pictures = true, true, true
+	x.lettered.pages[page], x.textLeft, x.pictures = true, true, true
 }

@@ -8,11 +8,20 @@ import (
 	"dengbei/registry/internal/unpack"
 )
 
-// Lettering says which pages of a PDF or OFD file have shapes that may be characters. The key 0 stands for all pages.
-type Lettering map[int]bool
+// Lettering says which pages of a PDF or OFD file may show characters that are not in their text. Pages count from 1.
+type Lettering struct {
+	pages   map[int]bool // 0 stands for shapes that any page may show
+	lacking map[int]bool
+}
 
-// Has reports that of a page, from 1.
-func (l Lettering) Has(page int) bool { return l[page] || l[0] }
+// Has reports that of a page which is known to draw more than text.
+func (l Lettering) Has(page int) bool { return l.pages[page] || l.pages[0] }
+
+// IsOn reports that of a page for which it was seen on that very page.
+func (l Lettering) IsOn(page int) bool { return l.pages[page] }
+
+// Lacks reports a page that draws a picture or form which the file does not have.
+func (l Lettering) Lacks(page int) bool { return l.lacking[page] }
 
 // LetteringOf looks at the pages from first to last, counted from 1, as [Examine] does. So OCR can read each page for which the inspection
 // would ask for it. A file that is too large, too slow or too damaged has lettering everywhere.
@@ -21,7 +30,7 @@ func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering)
 	defer cancel()
 	defer func() {
 		if recover() != nil || ctx.Err() != nil {
-			found = Lettering{0: true}
+			found = Lettering{pages: map[int]bool{0: true}}
 		}
 	}()
 

@@ -28,6 +28,7 @@ type pdfFont struct {
 	toUnicode map[uint32]string
 	charset   encoding.Encoding // of a predefined CMap, whose codes differ in length
 	latin     bool              // codes without a mapping are those of Windows-1252
+	drawn     bool              // its glyphs are drawings, and only their names say what they mean
 }
 
 func (t *pdfTextReader) readFont(d types.Dict) *pdfFont {
@@ -47,6 +48,7 @@ func (t *pdfTextReader) readFont(d types.Dict) *pdfFont {
 		}
 		differences, _ := t.doc.DereferenceArray(own["Differences"])
 		f.readDifferences(differences)
+		f.drawn = name(d["Subtype"]) == "Type3" && d["ToUnicode"] == nil
 	case strings.Contains(cmap, "UCS2"), strings.Contains(cmap, "UTF16"):
 		f.charset = utf16BE
 	case strings.HasPrefix(cmap, "GB") && strings.Count(cmap, "-") == 2, strings.HasPrefix(cmap, "GBK2K"):

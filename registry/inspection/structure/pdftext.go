@@ -22,7 +22,7 @@ type pdfTextReader struct {
 	x        *examiner
 	doc      *model.Context
 	fonts    map[types.IndirectRef]*pdfFont
-	forms    map[types.IndirectRef]bool // that were read
+	forms    map[types.IndirectRef]bool // that were read, with whether they have lettering
 	room     int                        // bytes of content
 	mappings int
 	shown    int // characters
@@ -117,18 +117,20 @@ func (t *pdfTextReader) form(o types.Object, resources types.Dict, font *pdfFont
 		t.x.textLeft = true
 		return
 	}
-	if t.forms[ref] {
+	if lettered, isRead := t.forms[ref]; isRead {
+		t.shapes.lettered = t.shapes.lettered || lettered
 		return
 	}
-	t.forms[ref] = true
+	t.forms[ref] = false
 	if own := t.dict(sd.Dict["Resources"]); own != nil {
 		resources = own
 	}
 
-	outer := t.position.page
+	outer, before := t.position.page, t.shapes.lettered
+	t.shapes.lettered = false
 	t.position.page = t.matrix(sd.Dict["Matrix"]).Then(outer)
 	t.read(t.content(o), resources, font, depth+1)
-	t.position.page = outer
+	t.position.page, t.forms[ref], t.shapes.lettered = outer, t.shapes.lettered, before || t.shapes.lettered
 }
 
 func (t *pdfTextReader) matrix(o types.Object) (m secrecy.Matrix) {
@@ -208,7 +210,9 @@ func (t *pdfTextReader) read(l pdfLexer, resources types.Dict, font *pdfFont, de
 			}
 			begun = t.shown
 		case "Do":
-			t.form(t.dict(resources["XObject"])[string(first)], resources, font, depth)
+			t.draw(t.dict(resources["XObject"])[string(first)], resources, font, depth)
+		case "scn", "SCN", "gs":
+			t.shapes.lettered = t.shapes.lettered || t.paintsShapes(string(token.value), operands, resources)
 		case "ID": // the bytes of a picture follow
 			t.x.textLeft = true
 			l.skipImage()
@@ -216,6 +220,29 @@ func (t *pdfTextReader) read(l pdfLexer, resources types.Dict, font *pdfFont, de
 		operands = operands[:0]
 	}
 	t.x.text.line("")
+}
+
+// draw follows the operator that draws an XObject.
+func (t *pdfTextReader) draw(o types.Object, resources types.Dict, font *pdfFont, depth int) {
+	if _, isThere := t.stream(o); !isThere {
+		t.x.noteLettering(t.page)
+		t.x.lettered.lacking[t.page] = true
+	}
+	t.form(o, resources, font, depth)
+}
+
+// paintsShapes reports an operator that chooses a tiling pattern or a soft mask. Through either, a plain rectangle can show any text or picture.
+func (t *pdfTextReader) paintsShapes(operator string, operands []pdfToken, resources types.Dict) bool {
+	if len(operands) == 0 {
+		return false
+	}
+
+	name := string(operands[len(operands)-1].value)
+	if operator == "gs" {
+		return t.dict(t.dict(t.dict(resources["ExtGState"])[name])["SMask"]) != nil
+	}
+	_, isTiling := t.stream(t.dict(resources["Pattern"])[name])
+	return isTiling
 }
 
 func isNewLine(operator []byte, operands []pdfToken) bool {
@@ -238,7 +265,9 @@ func (t *pdfTextReader) show(font *pdfFont, operands []pdfToken) {
 		if t.piece = t.piece[:0]; font != nil {
 			t.piece, known = font.appendText(t.piece, o.value)
 		}
-		t.x.textLeft = t.x.textLeft || !known
+		if len(o.value) > 0 && (!known || font.drawn) { // only OCR can tell what such glyphs say
+			t.shapes.lettered = true
+		}
 		t.shown += utf8.RuneCount(t.piece)
 		t.x.text.write(t.piece)
 		if len(t.spans) < secrecy.MaxSpans {

@@ -36,7 +36,7 @@ type survey struct {
 	lettering func() structure.Lettering
 }
 
-// survey takes the pages from first up to end. Their shapes are judged as the inspection does it, and only once a page has any.
+// survey takes the pages from first up to end. Their shapes are judged as the inspection does it, and only once a page needs that.
 func (e *Engine) survey(f File, doc document, first, end int) survey {
 	return survey{doc, sync.OnceValue(func() structure.Lettering {
 		ctx, cancel := context.WithTimeout(context.Background(), e.cfg.Timeout/2)
@@ -54,10 +54,21 @@ func (s survey) account(page int) (account, error) {
 	}
 
 	a := account{text: text, pictures: g.pictures, undrawn: g.undrawn, outlines: g.stamped || hasUnknownGlyphs(text)}
-	if !a.needsOCR() && g.shapes {
-		a.outlines = s.lettering().Has(page + 1)
+	if !a.needsOCR() {
+		lettering := s.lettering()
+		a.outlines, a.undrawn = lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1), lettering.Lacks(page+1)
 	}
 	return a, nil
+}
+
+// drawForViewer is [drawPage] for a person. Only a page that comes out blank is worth the time to look for what the file lacks.
+func (e *Engine) drawForViewer(f File, doc document, page, pixels int, notes *Notes) (*image.RGBA, error) {
+	img, err := drawPage(doc, page, pixels, notes)
+	if err == nil && f.Kind == PDF && !slices.ContainsFunc(img.Pix, func(shade uint8) bool { return shade != white }) {
+		shown, err := e.survey(f, doc, page, page+1).account(page)
+		notes.Incomplete = notes.Incomplete || shown.undrawn || err != nil
+	}
+	return img, err
 }
 
 // hasUnknownGlyphs reports a word in a font without Unicode values. A single such glyph is mostly a bullet.

@@ -188,7 +188,7 @@ func (e *Engine) Page(f File, v View) (page Page, err error) {
 	if v.Large {
 		pixels *= 2
 	}
-	img, err := drawPage(doc, v.Page-1, pixels, &page.Notes)
+	img, err := e.drawForViewer(f, doc, v.Page-1, pixels, &page.Notes)
 	if err != nil {
 		return page, err
 	}

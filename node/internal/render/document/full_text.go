@@ -93,6 +93,6 @@ func (x *extractor) readInto(s *Scan, doc document, page int, shown account) (er
 		read.variants = slices.Concat(read.variants, s.Lines, s.Variants)
 	}
 	s.Lines, s.Variants, s.Engine = read.lines, read.variants, EngineOf(x.cfg.OCR)
-	s.Legible = (read.legible || s.Legible) && !notes.lacksSomething()
+	s.Legible = (read.legible || s.Legible) && !shown.undrawn && !notes.lacksSomething()
 	return nil
 }

@@ -82,15 +82,15 @@ func (e *Engine) searchPage(pages survey, page int) (_ string, scanned bool, err
 
 	var notes Notes
 	text, err := e.readHead(pages.document, page, &notes)
-	if err == nil && notes.lacksSomething() {
+	if err == nil && (shown.undrawn || notes.lacksSomething()) {
 		err = errUndrawn
 	}
 	return text, true, err
 }
 
-// pastedHeads reads the first pictures that have the size of a page, and a few letterheads or stamps before them.
+// pastedHeads reads the first pictures that have the size of a page, and the first few letterheads or stamps.
 func (e *Engine) pastedHeads(f File, q HeadQuery) (h Heads, _ error) {
-	const maxSmall, minPagePixels = 2, 600
+	const maxSmall, minPagePixels = 4, 600
 	large, small := 0, 0
 	for p, err := range pastedPictures(f) {
 		if e.cfg.Step(e.cfg.Timeout); err != nil {
@@ -108,7 +108,7 @@ func (e *Engine) pastedHeads(f File, q HeadQuery) (h Heads, _ error) {
 		wanted := large < firstPages
 		if side, known := shorterSide(p); known && side < minPagePixels {
 			small++
-			wanted = wanted && small <= maxSmall
+			wanted = small <= maxSmall
 		} else {
 			large++
 		}

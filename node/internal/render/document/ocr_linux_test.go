@@ -91,7 +91,7 @@ func TestAPartKeepsItsLine(t *testing.T) {
 func TestATurnedPageIsFirstReadUpright(t *testing.T) {
 	dir := t.TempDir()
 	e := NewEngine(Config{
-		Tesseract: "tesseract", Timeout: time.Minute, MemoryBytes: 1 << 30, FontDirs: [2]string{"/usr/share/fonts", dir}, Step: func(time.Duration) {},
+		OCR: "tesseract", Timeout: time.Minute, MemoryBytes: 1 << 30, FontDirs: [2]string{"/usr/share/fonts", dir}, Step: func(time.Duration) {},
 		MemoryFile: func() (*os.File, error) { return os.CreateTemp(dir, "") },
 		Start: func(cmd *exec.Cmd, _, _ string) error {
 			t.Cleanup(func() { _, _ = cmd.Cancel(), cmd.Wait() })

@@ -19,9 +19,12 @@ import (
 )
 
 // pastedPictures returns the pictures of an Office file, except icons. Metafiles and embedded files are among them, with a kind that is
-// no image.
+// no image. The smallest come last: stored readings know a picture by its number, and releases up to 0.6 have not counted those.
 func pastedPictures(f File) iter.Seq2[File, error] {
+	const smallPixels, maxSmall = 128, 1024
 	return func(yield func(File, error) bool) {
+		var small []File
+		goesOn := true
 		found := func(b []byte) bool {
 			if isIcon(b) {
 				return true
@@ -30,8 +33,15 @@ func pastedPictures(f File) iter.Seq2[File, error] {
 			if kind == Unknown && IsForeignPhotograph(bytes.NewReader(b)) {
 				kind = Image // so that it is reported as a scan that cannot be read
 			}
-			return yield(File{Kind: kind, Content: inMemory(b)}, err)
+
+			if _, longer := sidesOf(b); longer > 0 && longer <= smallPixels && len(small) < maxSmall {
+				small = append(small, File{Kind: kind, Content: inMemory(b)})
+			} else {
+				goesOn = yield(File{Kind: kind, Content: inMemory(b)}, err)
+			}
+			return goesOn
 		}
+
 		var err error
 		switch f.Kind {
 		case Zipped:
@@ -45,18 +55,30 @@ func pastedPictures(f File) iter.Seq2[File, error] {
 		case RTF:
 			err = rtfPictures(f, found)
 		}
-		if err != nil {
+
+		for i := 0; i < len(small) && goesOn; i++ {
+			goesOn = yield(small[i], nil)
+		}
+		if err != nil && goesOn {
 			yield(File{}, err)
 		}
 	}
 }
 
-// isIcon reports a picture that is too small to hold text.
+// isIcon reports a picture that is too small to hold two characters.
 func isIcon(b []byte) bool {
-	const iconPixels = 128
+	const iconPixels = 32
+	shorter, longer := sidesOf(b)
+	return longer > 0 && (shorter < minCharPixels || longer <= iconPixels)
+}
+
+// sidesOf returns zeros for a picture whose size is not known. A JPEG that was cut off may have lost its height.
+func sidesOf(b []byte) (shorter, longer int) {
 	c, _, err := image.DecodeConfig(bytes.NewReader(jpegheader.Complete(b, 0)))
-	isSized := err == nil && c.Height > 0 // a JPEG that was cut off may have lost its height
-	return isSized && (min(c.Width, c.Height) < minCharPixels || max(c.Width, c.Height) <= iconPixels)
+	if err != nil || c.Height == 0 {
+		return 0, 0
+	}
+	return min(c.Width, c.Height), max(c.Width, c.Height)
 }
 
 func shorterSide(picture File) (pixels int, known bool) {

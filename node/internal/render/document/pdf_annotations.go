@@ -5,6 +5,7 @@ import (
 	"unicode"
 
 	"github.com/klippa-app/go-pdfium/enums"
+	"github.com/klippa-app/go-pdfium/references"
 	"github.com/klippa-app/go-pdfium/requests"
 )
 
@@ -36,7 +37,7 @@ func (d *pdfDocument) annotationMissing(page, index int) bool {
 	}
 	flags, err := pdf.FPDFAnnot_GetFlags(&requests.FPDFAnnot_GetFlags{Annotation: a.Annotation})
 	if err == nil && flags.Flags&(enums.FPDF_ANNOT_FLAG_HIDDEN|enums.FPDF_ANNOT_FLAG_NOVIEW) != 0 {
-		return false
+		return d.showsOnlyInPrint(a.Annotation)
 	}
 	kind, err := pdf.FPDFAnnot_GetSubtype(&requests.FPDFAnnot_GetSubtype{Annotation: a.Annotation})
 	if err != nil {
@@ -55,6 +56,14 @@ func (d *pdfDocument) annotationMissing(page, index int) bool {
 		return true
 	}
 	return !has("AP")
+}
+
+// showsOnlyInPrint reports an annotation, such as a watermark, that is not drawn here but is on a reader's printout.
+func (d *pdfDocument) showsOnlyInPrint(annotation references.FPDF_ANNOTATION) bool {
+	const inPrintOnly = enums.FPDF_ANNOT_FLAG_NOVIEW | enums.FPDF_ANNOT_FLAG_PRINT
+	flags, errFlags := d.engine.pdf.FPDFAnnot_GetFlags(&requests.FPDFAnnot_GetFlags{Annotation: annotation})
+	look, err := d.engine.pdf.FPDFAnnot_HasKey(&requests.FPDFAnnot_HasKey{Annotation: annotation, Key: "AP"})
+	return errFlags == nil && err == nil && look.HasKey && flags.Flags&(inPrintOnly|enums.FPDF_ANNOT_FLAG_HIDDEN) == inPrintOnly
 }
 
 // isDynamicForm reports a file whose pages only ask for another program, which would lay out its XFA form.
@@ -78,6 +87,7 @@ func (d *pdfDocument) addAnnotations(g *pageGraphics, page int) {
 			continue // a deleted annotation leaves a null
 		}
 		kind, err := pdf.FPDFAnnot_GetSubtype(&requests.FPDFAnnot_GetSubtype{Annotation: a.Annotation})
+		g.undrawn = g.undrawn || d.showsOnlyInPrint(a.Annotation)
 		_, _ = pdf.FPDFPage_CloseAnnot(&requests.FPDFPage_CloseAnnot{Annotation: a.Annotation}) // it was only read
 		g.shapes = true
 		g.stamped = err != nil || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_STAMP || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_WIDGET

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"time"
 )
 
@@ -41,11 +42,14 @@ func (e *Engine) command(ctx context.Context, args ...string) *exec.Cmd {
 type complaint []byte
 
 func (c *complaint) Write(b []byte) (int, error) {
-	*c = append(*c, b[:min(len(b), 200-len(*c))]...)
+	*c = append(*c, b[:min(len(b), 600-len(*c))]...)
 	return len(b), nil
 }
 
-// programError blames the file for a program that was late or crashed, and the machine for any other failure.
+// shortOfMemory matches what Go, C++ and ONNX Runtime say when they reach their limit.
+var shortOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|bad_alloc|Failed to allocate memory`)
+
+// programError blames the file for a program that was late, crashed or ran out of memory, and the machine for any other failure.
 func programError(cmd *exec.Cmd, program string, err error, late bool) error {
 	switch {
 	case err == nil:
@@ -54,6 +58,8 @@ func programError(cmd *exec.Cmd, program string, err error, late bool) error {
 		return fmt.Errorf("%w: %s takes too long", ErrLimit, program)
 	case cmd.ProcessState == nil:
 		return fmt.Errorf("%w: %w", err, errSetup)
+	case shortOfMemory.Match(*cmd.Stderr.(*complaint)):
+		return fmt.Errorf("%w: %s needs too much memory", ErrLimit, program)
 	case !cmd.ProcessState.Exited():
 		return fmt.Errorf("%s: %w", program, err)
 	}
