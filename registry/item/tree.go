@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"math/bits"
 	"strconv"
 
 	xtlog "golang.org/x/mod/sumdb/tlog"
@@ -12,20 +11,45 @@ import (
 	"dengbei/registry/tlog"
 )
 
-// Tree is the RFC 6962 Merkle tree over the lines of a list.
-type Tree struct{ leaves []tlog.Hash }
+// Tree is the RFC 6962 Merkle tree over the lines of a list. It keeps its inner nodes, so a proof takes logarithmic time.
+type Tree struct {
+	count int
+	nodes storedHashes
+}
 
-func (t *Tree) add(line []byte) { t.leaves = append(t.leaves, xtlog.RecordHash(line)) }
+// storedHashes are those of all complete subtrees, in the order of [xtlog.StoredHashIndex].
+type storedHashes []tlog.Hash
+
+// ReadHashes implements [xtlog.HashReader]. It never fails, so neither does what reads the tree through it.
+func (s storedHashes) ReadHashes(indexes []int64) ([]tlog.Hash, error) {
+	hashes := make([]tlog.Hash, len(indexes))
+	for i, index := range indexes {
+		hashes[i] = s[index]
+	}
+	return hashes, nil
+}
+
+func (t *Tree) add(line []byte) {
+	added, _ := xtlog.StoredHashes(int64(t.count), line, &t.nodes)
+	t.nodes = append(t.nodes, added...)
+	t.count++
+}
 
 // Count returns the number of lines.
-func (t *Tree) Count() int { return len(t.leaves) }
+func (t *Tree) Count() int { return t.count }
 
 // Root returns what is registered for the list.
-func (t *Tree) Root() [32]byte { return root(t.Count(), hashOf(t.leaves)) }
+func (t *Tree) Root() [32]byte { return root(t.count, t.hash()) }
+
+func (t *Tree) hash() tlog.Hash {
+	hash, _ := xtlog.TreeHash(int64(t.count), &t.nodes)
+	return hash
+}
 
 // Prove returns the path from the line of an item, which must be in the list, to the root.
 func (t *Tree) Prove(ordinal int) Path {
-	return Path{Ordinal: ordinal, Count: t.Count(), Hash: hashOf(t.leaves), Hashes: pathOf(t.leaves, ordinal-1)}
+	hashes, _ := xtlog.ProveRecord(int64(t.count), int64(ordinal)-1, &t.nodes)
+	return Path{Ordinal: ordinal, Count: t.count, Hash: t.hash(), Hashes: hashes}
 }
 
 // Path proves that a line is in a list.
@@ -48,28 +72,3 @@ func (p Path) Root(line []byte) ([32]byte, error) {
 func root(count int, hash tlog.Hash) [32]byte {
 	return sha256.Sum256([]byte("dengbei/item-list/v1\n" + strconv.Itoa(count) + "\n" + hex.EncodeToString(hash[:]) + "\n"))
 }
-
-func hashOf(leaves []tlog.Hash) tlog.Hash {
-	switch len(leaves) {
-	case 0:
-		return sha256.Sum256(nil)
-	case 1:
-		return leaves[0]
-	}
-	k := split(len(leaves))
-	return xtlog.NodeHash(hashOf(leaves[:k]), hashOf(leaves[k:]))
-}
-
-func pathOf(leaves []tlog.Hash, index int) []tlog.Hash {
-	if len(leaves) == 1 {
-		return nil
-	}
-	k := split(len(leaves))
-	if index < k {
-		return append(pathOf(leaves[:k], index), hashOf(leaves[k:]))
-	}
-	return append(pathOf(leaves[k:], index-k), hashOf(leaves[:k]))
-}
-
-// split returns the largest power of two below n.
-func split(n int) int { return 1 << (bits.Len(uint(n-1)) - 1) }
