@@ -62,8 +62,21 @@ func IsItemProof(raw []byte) bool {
 
 // Encode returns the proof file. It returns only what [VerifyItem] accepts under policy.
 func (p *ItemProof) Encode(policy *tlog.Policy) ([]byte, error) {
+	return NewItemEncoder(policy).Encode(p)
+}
+
+// ItemEncoder encodes the proofs of many items of a list, and verifies only once what they share. It is not safe for concurrent use.
+type ItemEncoder struct{ verifier itemVerifier }
+
+// NewItemEncoder returns one for proofs that must hold under policy.
+func NewItemEncoder(policy *tlog.Policy) *ItemEncoder {
+	return &ItemEncoder{itemVerifier{policy: policy}}
+}
+
+// Encode is [ItemProof.Encode].
+func (e *ItemEncoder) Encode(p *ItemProof) ([]byte, error) {
 	raw := p.encode()
-	if _, err := VerifyItem(raw, policy); err != nil {
+	if _, err := e.verifier.verify(raw); err != nil {
 		return nil, fmt.Errorf("build the proof of an item: %w", err)
 	}
 	return raw, nil
@@ -73,6 +86,23 @@ func (p *ItemProof) Encode(policy *tlog.Policy) ([]byte, error) {
 // log, the authority's signature over that root, and the time-stamps. If any of it fails the error is a [*RefusedError]. It needs no network and
 // no clock.
 func VerifyItem(raw []byte, policy *tlog.Policy) (*VerifiedItem, error) {
+	return (&itemVerifier{policy: policy}).verify(raw)
+}
+
+// itemVerifier remembers the last list that it has verified.
+type itemVerifier struct {
+	policy *tlog.Policy
+	last   *verifiedList
+}
+
+// verifiedList is what all proofs of a list's items prove alike.
+type verifiedList struct {
+	shared     []byte // see [ItemProof.shared]
+	checkpoint tlog.Checkpoint
+	record     Verified
+}
+
+func (x *itemVerifier) verify(raw []byte) (*VerifiedItem, error) {
 	p, err := parseItemProof(raw)
 	if err != nil {
 		return nil, refuse(RuleForm, fmt.Errorf("proof of an item: %w", err))
@@ -83,25 +113,58 @@ func VerifyItem(raw []byte, policy *tlog.Policy) (*VerifiedItem, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, refuse(RuleForm, err)
 	}
-	signed, err := policy.Open(p.Checkpoint)
+
+	list, err := x.verifyListed(p)
+	if err != nil {
+		return nil, err
+	}
+	record := list.record
+	record.RegisteredAt, record.raw = registeredAt, raw
+
+	v := &VerifiedItem{ID: item.ID{Record: p.Number, Ordinal: p.Path.Ordinal}, Item: it, ListedAt: listedAt, Seq: p.Index, Record: &record}
+	if p.Correction != nil {
+		if v.Correction, err = p.verifyCorrection(it, list.checkpoint, x.policy); err != nil {
+			return nil, err
+		}
+	}
+	if p.Inherited != nil {
+		if v.Inherited, err = p.verifyInherited(it, list.checkpoint, x.policy); err != nil {
+			return nil, err
+		}
+		v.DropRetired(x.policy)
+	}
+	return v, nil
+}
+
+// verifyListed checks that the item is in its list, and that the list is in the log, signed and time-stamped.
+func (x *itemVerifier) verifyListed(p *ItemProof) (*verifiedList, error) {
+	shared := p.shared()
+	if x.last != nil && bytes.Equal(x.last.shared, shared) {
+		_, err := p.listRoot()
+		return x.last, err
+	}
+
+	signed, err := x.policy.Open(p.Checkpoint)
 	if err != nil {
 		return nil, refuse(RulePolicy, err)
 	}
-	root, err := p.Path.Root(p.Line)
+	root, err := p.listRoot()
 	if err != nil {
-		return nil, refuse(RuleInclusion, err)
+		return nil, err
 	}
+
 	origin := signed.Checkpoint.Origin
 	statement := tlog.ItemStatement(origin, p.Number, p.Position, root)
 	leaf := tlog.ItemsLeaf(statement, p.Signature, p.RegisteredAt, p.ListedAt)
 	if err := (tlog.ProofFile{Index: p.Index, Hashes: p.Hashes}).CheckInclusion(signed.Checkpoint, leaf); err != nil {
 		return nil, refuse(RuleInclusion, err)
 	}
-	record := &Verified{
-		Origin: origin, Number: p.Number, RegisteredAt: registeredAt, Authority: authorityOf(p.Number), Seq: p.Position,
-		TreeSize: signed.Checkpoint.Size, Root: signed.Checkpoint.Root, Cosigned: cosignedBy(signed), PayloadBytes: -1, PayloadFiles: -1, raw: raw,
+
+	record := Verified{
+		Origin: origin, Number: p.Number, Authority: authorityOf(p.Number), Seq: p.Position,
+		TreeSize: signed.Checkpoint.Size, Root: signed.Checkpoint.Root, Cosigned: cosignedBy(signed), PayloadBytes: -1, PayloadFiles: -1,
 	}
-	for _, key := range policy.AuthorityKeys(record.Authority, p.Index) {
+	for _, key := range x.policy.AuthorityKeys(record.Authority, p.Index) {
 		if key.Verify(p.Index, statement, p.Signature) != nil {
 			continue
 		}
@@ -112,24 +175,31 @@ func VerifyItem(raw []byte, policy *tlog.Policy) (*VerifiedItem, error) {
 	if record.AuthorityKey == "" {
 		return nil, refuse(RuleStatement, fmt.Errorf("no key of authority %s in the policy signed the item list: %w", record.Authority, tlog.ErrSignature))
 	}
+
 	stamped := Certificate{Checkpoint: p.Checkpoint, Times: p.Times}
-	if record.Times, err = stamped.checkTimes(origin, policy); err != nil {
+	if record.Times, err = stamped.checkTimes(origin, x.policy); err != nil {
 		return nil, refuse(RuleTime, err)
 	}
 
-	v := &VerifiedItem{ID: item.ID{Record: p.Number, Ordinal: p.Path.Ordinal}, Item: it, ListedAt: listedAt, Seq: p.Index, Record: record}
-	if p.Correction != nil {
-		if v.Correction, err = p.verifyCorrection(it, signed.Checkpoint, policy); err != nil {
-			return nil, err
-		}
+	x.last = &verifiedList{shared, signed.Checkpoint, record}
+	return x.last, nil
+}
+
+// listRoot checks the path from the item's line, and returns the root that it leads to.
+func (p *ItemProof) listRoot() ([32]byte, error) {
+	root, err := p.Path.Root(p.Line)
+	if err != nil {
+		return root, refuse(RuleInclusion, err)
 	}
-	if p.Inherited != nil {
-		if v.Inherited, err = p.verifyInherited(it, signed.Checkpoint, policy); err != nil {
-			return nil, err
-		}
-		v.DropRetired(policy)
-	}
-	return v, nil
+	return root, nil
+}
+
+// shared encodes a proof without what is its item's own. The list's count and hash stay, and they determine its root.
+func (p *ItemProof) shared() []byte {
+	rest := *p
+	rest.Line, rest.Correction, rest.Inherited = nil, nil, nil
+	rest.Path = item.Path{Count: p.Path.Count, Hash: p.Path.Hash}
+	return rest.encode()
 }
 
 // authorityOf returns the code that a registration number begins with.
