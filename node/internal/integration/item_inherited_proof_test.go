@@ -10,6 +10,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
+	"dengbei/registry/item"
 )
 
 // shownProof is what people read of an item's proof, in English.
@@ -115,4 +116,28 @@ func TestAnInheritedDescriptionCountsOnlyWithAPresentKey(t *testing.T) {
 	f.Listed("", map[string]string{"last.txt": "and another"})
 	f.Certify(t)
 	wantEqual(t, "the answer to that after the next change", wordsIn(f.answerTo(second), "简章", "章程", "retired"), "章程 retired")
+}
+
+func TestTheProofsOfARecordAreThoseOfItsSingleItems(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	f := newUnitFolder(t)
+	f.correct("A", "题名=简章")
+	rec := f.amend()
+	f.Certify(t)
+	f.correct("B", "题名=处分决定") // its proof needs a later checkpoint than those beside it
+	f.Certify(t)
+
+	formats := map[string]bool{}
+	must(t, f.Lists.EachProof(t.Context(), f.record(rec), func(id item.ID, proof []byte) error {
+		found, err := f.Lists.FindCurrent(t.Context(), f.record(rec), id.Ordinal)
+		must(t, err)
+		single, _, err := f.Lists.Prove(found[0].Entry)
+		wantEqual(t, "the proof of "+id.String(), string(proof), string(single))
+
+		format, _, _ := strings.Cut(string(proof), "\n")
+		formats[format] = true
+		return err
+	}))
+	wantEqual(t, "the formats: registered, corrected and inherited", len(formats), 3)
 }

@@ -202,10 +202,14 @@ func (e *Entry) ProvedTitle() (string, error) {
 
 // Prove renders the proof of an item and returns the policy of its checkpoint beside it, or returns an error matching [rpc.ErrNotPublished].
 func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
-	return certificates.ItemProofOf(l.ledger.State(), l.keys, e.Record, certificates.ListedItem{
-		Root: e.root, Line: item.Proved(e.line), Path: e.tree.Prove(e.ID.Ordinal),
+	return certificates.NewItemProver(l.ledger.State(), l.keys, e.Record, e.root).Prove(e.listedIn(e.tree))
+}
+
+func (e *Entry) listedIn(tree *item.Tree) certificates.ListedItem {
+	return certificates.ListedItem{
+		Line: item.Proved(e.line), Path: tree.Prove(e.ID.Ordinal),
 		Corrected: e.corrected.proofOf(e.ID.Ordinal), Inherited: e.InheritedLine(),
-	})
+	}
 }
 
 // InheritedLine returns what a proof shows of the description that an item has from its other versions, or nil if they change nothing.
@@ -230,9 +234,10 @@ func (l *Lists) EachProof(ctx context.Context, rec *registrypb.Record, visit fun
 	if err != nil {
 		return err
 	}
+
+	prover := certificates.NewItemProver(l.ledger.State(), l.keys, rec, root)
 	return l.each(ctx, rec, func(e *Entry) error {
-		e.root, e.tree = root, tree
-		proof, _, err := l.Prove(e)
+		proof, _, err := prover.Prove(e.listedIn(tree))
 		if err != nil {
 			return err
 		}
