@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
@@ -51,6 +52,7 @@ func New(cfg config.Config, l *ledger.Ledger, keys *keyring.Keys, repos *storage
 }
 
 // Each gives visit every item of a record, corrected and in order. They count only if the error is nil: the list is then the registered one.
+// If visit returns [fs.SkipAll], the remaining lines are hashed but not parsed.
 func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
 	return l.each(ctx, rec, func(e *Entry) error { return visit(e.ID, e.Item) })
 }
@@ -82,12 +84,22 @@ func (l *Lists) eachWith(ctx context.Context, rec *registrypb.Record, later bool
 	if err != nil {
 		return err
 	}
+
+	enough := false
 	_, _, err = l.read(ctx, rec, func(ordinal int, line []byte) error {
+		if enough {
+			return nil
+		}
 		e, err := entryOf(ordinal, bytes.Clone(line))
 		if err != nil {
 			return err
 		}
-		return visit(e)
+
+		err = visit(e)
+		if enough = errors.Is(err, fs.SkipAll); enough {
+			return nil
+		}
+		return err
 	})
 	return err
 }

@@ -28,7 +28,7 @@ func (s *Reader) Summary(ctx context.Context, rec *registrypb.Record) *item.Cont
 	if hidden, err := s.c.Keys.OpenRecord(rec); err == nil && protojson.Unmarshal([]byte(hidden.Fields[SealedHandover]), &sealed) == nil && sealed.GetContents() != nil {
 		return rpc.ContentsOf(sealed.GetContents())
 	}
-	list, err := s.listOf(ctx, rec)
+	list, err := s.listOf(ctx, rec, wholeList)
 	if err != nil {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (s *Reader) DropPartial(sum *item.Contents, all []*registrypb.Record) {
 
 // rowsOf returns the rows of a record's items as the caller may see them.
 func (s *Reader) rowsOf(ctx context.Context, rec *registrypb.Record) ([]item.Row, error) {
-	list, err := s.listOf(ctx, rec)
+	list, err := s.listOf(ctx, rec, onlyRows)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -71,7 +72,7 @@ func (l *printedList) fondsOf(row int) string {
 // KeepLists adds to the sealed values of an order the lists of its records that can be read and fit in so many bytes.
 func (s *Reader) KeepLists(ctx context.Context, records []*registrypb.Record, roomBytes int, into keyring.Hidden) error {
 	for _, rec := range records {
-		list, err := s.readList(ctx, rec)
+		list, err := s.readList(ctx, rec, wholeList)
 		if err != nil { // a lost list must not hold up the destruction
 			continue
 		}
@@ -87,10 +88,22 @@ func (s *Reader) KeepLists(ctx context.Context, records []*registrypb.Record, ro
 	return ctx.Err()
 }
 
-func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printedList, error) {
+// extent says how much of a list is parsed.
+type extent int
+
+const (
+	wholeList extent = iota
+	onlyRows         // the items that are printed; the list's figures then leave the others out
+)
+
+func (s *Reader) readList(ctx context.Context, rec *registrypb.Record, wanted extent) (*printedList, error) {
 	list := &printedList{}
 	err := s.c.Items.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 		row := len(list.Rows)
+		if wanted == onlyRows && row == item.MaxRows {
+			return fs.SkipAll
+		}
+
 		list.Add(it)
 		if list.AddRow(it, TitleWithheld(it)); len(list.Rows) == row {
 			return nil
@@ -107,7 +120,10 @@ func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printed
 	// The rows stay as they were certified, but limits go by the fonds that their items are in now.
 	list.RowFonds = nil
 	return list, s.c.Items.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
-		if !it.Accompanying && len(list.RowFonds) < len(list.Rows) {
+		if len(list.RowFonds) == len(list.Rows) {
+			return fs.SkipAll
+		}
+		if !it.Accompanying {
 			list.RowFonds = append(list.RowFonds, it.Fonds)
 		}
 		return nil
@@ -115,9 +131,9 @@ func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printed
 }
 
 // listOf returns the list of a record, from its order once it is destroyed.
-func (s *Reader) listOf(ctx context.Context, rec *registrypb.Record) (*printedList, error) {
+func (s *Reader) listOf(ctx context.Context, rec *registrypb.Record, wanted extent) (*printedList, error) {
 	if !StandingOf(rec).Gone() || !s.Keeps(rec) {
-		return s.readList(ctx, rec)
+		return s.readList(ctx, rec, wanted)
 	}
 	orders, err := s.c.Ledger.State().Releases(rec.GetRepository())
 	if err != nil {

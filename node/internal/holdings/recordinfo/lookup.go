@@ -43,7 +43,7 @@ type Config struct {
 	RecordsOfFonds func(ctx context.Context, numbers []string) (func(seq uint64) bool, error)
 }
 
-// Items reads the item list of a record.
+// Items reads the item list of a record. A visit that needs no more items returns [io/fs.SkipAll].
 type Items interface {
 	Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error
 	EachRegistered(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error
