@@ -28,6 +28,8 @@ type centre struct {
 	network   *network.Network
 	custodian *rpc.Client
 	source    source
+	media     string // folder for offline sets
+	corrected int    // items so far
 }
 
 func (b *bench) withCentre(ctx context.Context, s source, do func(*centre) error) (err error) {
@@ -35,14 +37,16 @@ func (b *bench) withCentre(ctx context.Context, s source, do func(*centre) error
 	if err != nil {
 		return err
 	}
+	media := dir + "-media"
+	folders := fmt.Sprintf("import: {folders: [%q]}\ncarriers: {folders: [%q]}\n", s.folder, media)
 	n, err := network.Open(ctx, network.Programs{Dengbei: b.program}, []network.Spec{
-		{Code: "330000", Name: "浙江省", Timing: "wan", Voter: true, More: fmt.Sprintf("import: {folders: [%q]}\n", s.folder)},
+		{Code: "330000", Name: "浙江省", Timing: "wan", Voter: true, More: folders},
 	}, dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Stop()) }()
-	c := &centre{Centre: n.Centres[0], network: n, source: s}
+	c := &centre{Centre: n.Centres[0], network: n, source: s, media: media}
 	if c.custodian, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Custodian)); err != nil {
 		return err
 	}

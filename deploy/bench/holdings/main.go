@@ -1,13 +1,13 @@
 // Command holdings measures the import of existing holdings.
 //
-//	go run ./deploy/bench/holdings [--quick] [--json] [--rows 1000000] [--xml] [--items 20000,200000] [--correct] [--dengbei PROGRAM] [--dir DIRECTORY]
+//	go run ./deploy/bench/holdings [--quick] [--json] [--rows 1000000] [--xml] [--items 20000,200000] [--record] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // An item is a folder with one text file of 1 KB, and a row of nine columns in one CSV catalogue. Each measurement has a new centre, which
 // runs as a real process, alone and without OCR.
 //
 // --rows are only planned. Each number of --items is planned and imported, until every item is registered and then until all can be searched.
 // The ratios of the later sizes are against the first. The files of the first size are also given to dengbei submit, as one record.
-// With --correct, each number of --items is one record instead, in which single items are corrected.
+// With --record, each number of --items is one record instead. Its certificate is printed, offline sets are written, and single items are corrected.
 package main
 
 import (
@@ -28,7 +28,7 @@ import (
 type flags struct {
 	report.Flags
 	rows                int
-	xml, correct        bool
+	xml, record         bool
 	sizes               []int
 	dengbei, dir, given string
 }
@@ -38,7 +38,7 @@ func main() {
 	f.Register(flag.CommandLine)
 	flag.IntVar(&f.rows, "rows", -1, "how many `rows` are planned; by default 1000000, with --quick 10000")
 	flag.BoolVar(&f.xml, "xml", false, "plan the rows from a catalogue in XML")
-	flag.BoolVar(&f.correct, "correct", false, "time the correction of one item in records of so many --items, and nothing else")
+	flag.BoolVar(&f.record, "record", false, "time the certificate, offline sets and corrections of one record of so many --items, and nothing else")
 	flag.StringVar(&f.given, "items", "", "`numbers` of items that are imported; by default 20000,200000, with --quick 500,5000; 0 for none")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
@@ -75,8 +75,8 @@ func run(ctx context.Context, f *flags, dir string) error {
 	}
 	b := &bench{program: program, dir: dir, report: report.New("holdings")}
 	b.report.SetQuick(f.Quick)
-	if f.correct {
-		err = b.corrections(ctx, f.sizes)
+	if f.record {
+		err = b.records(ctx, f.sizes)
 	} else if err = b.imports(ctx, f.sizes); err == nil && f.rows > 0 {
 		err = b.plan(ctx, f.rows, f.xml)
 	}
