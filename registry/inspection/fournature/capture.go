@@ -3,7 +3,7 @@ package fournature
 import "io"
 
 // edgeBytes is how much of the head and of the tail of a file is kept for recognising its format. Signatures that lie
-// deeper are not looked for: it bounds memory, and the time a large unknown file can cost.
+// deeper are looked for only in containers and PDF: it bounds memory, and the time a large unknown file can cost.
 const edgeBytes = 1 << 20
 
 // capture keeps head and tail of a stream written to it. It is reused; see reset.

@@ -109,7 +109,7 @@ func (f *Formats) recognise(ctx context.Context, name string, c *capture, middle
 		return r
 	}
 	w := c.window(nil)
-	if isZip(c.head) || isOLE(c.head) {
+	if isZip(c.head) || isOLE(c.head) || isPDF(c.head) {
 		w.middle = middle
 	}
 	if isZip(c.head) {
@@ -144,6 +144,12 @@ func (f *Formats) recognise(ctx context.Context, name string, c *capture, middle
 		r.found = []problem{*p}
 	}
 	return r
+}
+
+// isPDF reports a header where the signatures of PDF/A allow it. The metadata that make the claim may be anywhere in the file.
+func isPDF(head []byte) bool {
+	const header, maxOffset = "%PDF-", 144
+	return bytes.Contains(head[:min(len(head), maxOffset+len(header))], []byte(header))
 }
 
 // isDeepRIFF reports lists within lists of a RIFF file, as AVI and WAVE are, so deep that the recogniser would take minutes: it reads each through all
