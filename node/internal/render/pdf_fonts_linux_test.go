@@ -3,8 +3,11 @@ package render
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/types"
 	"golang.org/x/text/encoding"
@@ -80,5 +83,20 @@ func TestGBKInASimpleFontIsReadOrCalledIncomplete(t *testing.T) {
 		if page, _ := pageOf(t, r, "a.pdf", tt.pdf, View{Page: 1}); page.Notes.Incomplete != (tt.want == "") {
 			t.Errorf("%s: the page is incomplete: %t", name, page.Notes.Incomplete)
 		}
+	}
+}
+
+func TestTheFontsOfAFileOf200MBAreRestated(t *testing.T) {
+	chunktest.Long(t)
+	large := namedFonts("Notice 2005", "Times New Roman")
+	large.more = append(large.more, slices.Repeat([]string{pdfaStream("", strings.Repeat("x", 1e6))}, 200)...)
+	pdf := large.bytes()
+
+	frozen, err := open(t, Config{Timeout: 5 * time.Minute}).Freeze(t.Context(), Ghostscript, bytes.NewReader(pdf), int64(len(pdf)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n, err := io.Copy(io.Discard, frozen); err != nil || n <= int64(len(pdf)) {
+		t.Errorf("the converter gets %d bytes, %v; want an update behind the file's %d", n, err, len(pdf))
 	}
 }

@@ -42,7 +42,8 @@ func (d *pdfDocument) legible(page int) bool {
 
 // fontUpdate returns what restates fonts, or nil. A file that the library cannot read stays as it is, and its pages show what that costs.
 func (d *pdfDocument) fontUpdate(c pdffonts.Changes) []byte {
-	if d.content.Size() > maxWholeBytes {
+	// The library holds the file about twice, and PDFium may take the other half of the worker's memory.
+	if d.content.Size() > max(maxWholeBytes, d.engine.cfg.MemoryBytes/4) {
 		return nil
 	}
 	d.engine.cfg.Step(d.engine.cfg.Timeout)
