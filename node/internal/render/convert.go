@@ -99,7 +99,7 @@ func (c Converter) ToPDFA(ctx context.Context, t Tool, content io.Reader, dir st
 	}
 	result := filepath.Join(dir, "document.pdf")
 	if hasService() {
-		_, err := toolJob{c, t}.delegate(ctx, content, result)
+		_, err := toolJob{Converter: c, Tool: t}.delegate(ctx, content, result)
 		return result, err
 	}
 

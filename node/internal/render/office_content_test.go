@@ -270,6 +270,7 @@ func TestCommentsKeepAResultValid(t *testing.T) {
 	if !converter.Installed(VeraPDF) {
 		t.Skip("needs veraPDF")
 	}
-	_, err = converter.Validate(t.Context(), bytes.NewReader(pdf), filepath.Join(o.dir, "validator"))
+	found, err := converter.Validate(t.Context(), []string{result}, filepath.Join(o.dir, "validator"))
 	o.check(err)
+	o.check(found[0].Err)
 }

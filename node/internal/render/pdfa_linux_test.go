@@ -182,11 +182,15 @@ func TestValidate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for want, pdf := range map[Cause][]byte{"": valid, CauseNotPDFA: awkwardPDFs()["note"].bytes(), CauseNoVerdict: []byte("no PDF")} {
-		version, err := c.Validate(t.Context(), bytes.NewReader(pdf), filepath.Join(t.TempDir(), "work"))
-		if causeOf(err) != want || (version != "") != (want == "") {
-			t.Errorf("Validate = %q, %v; want the cause %q", version, err, want)
-		}
+
+	invalid := string(awkwardPDFs()["note"].bytes())
+	together := validateAll(t, c, invalid, string(valid), invalid)
+	version := together[1]
+	if !slices.Equal(together, []string{"pdfa", version, "pdfa"}) || !strings.Contains(version, ".") {
+		t.Errorf("a valid file between invalid ones: %q", together)
+	}
+	if got := validateAll(t, c, "no PDF", string(valid)); !slices.Equal(got, []string{"validator", version}) {
+		t.Errorf("a valid file after one that veraPDF cannot read: %q", got)
 	}
 }
 

@@ -52,6 +52,7 @@ func TestServiceKeepsTheLimits(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"crash": TestTheWorkerIsReusedAndReplaced, "time": TestAnEndlessFileMeetsTheTimeLimit, "memory": TestALargeFileMeetsTheMemoryLimit,
 		"confined": TestConverterIsConfined, "failures": TestConverterFails, "processes": TestConverterLeavesNoProcess,
+		"verdicts": TestEachFileGetsItsOwnVerdict,
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := newest.Load()

@@ -11,26 +11,27 @@ import (
 	"syscall"
 )
 
-// toolJob is one run of a converter or the validator in the render service. Its input is the file, and its output the PDF/A.
+// toolJob is one run of a converter or the validator in the render service. A converter's input is the file, and its output the PDF/A.
 type toolJob struct {
-	Converter Converter
-	Tool      Tool
+	Converter  Converter
+	Tool       Tool
+	SizesBytes []int64 // of the files that follow each other in the validator's input
 }
 
 type toolResult struct {
-	Version string // of the validator
-	Failed  bool
-	Cause   *ToolError // of the failure, if it is known
+	Verdicts []verdict // of the validator
+	Failed   bool
+	Cause    *ToolError // of the failure, if it is known
 }
 
 // delegate has the render service do the job, and writes its output to a new file.
-func (j toolJob) delegate(ctx context.Context, content io.Reader, output string) (version string, _ error) {
+func (j toolJob) delegate(ctx context.Context, content io.Reader, output string) ([]verdict, error) {
 	if err := os.Mkdir(filepath.Dir(output), 0o700); err != nil {
-		return "", err
+		return nil, err
 	}
 	own, theirs, err := newPipes()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	// The instance keeps the limit itself, for the tool and for its diagnosis. This one is for an instance that hangs.
 	limited, cancel := context.WithTimeout(ctx, 2*j.Converter.Timeout+startTimeout)
@@ -53,26 +54,26 @@ func (j toolJob) delegate(ctx context.Context, content io.Reader, output string)
 
 	switch {
 	case ctx.Err() != nil:
-		return "", ctx.Err()
+		return nil, ctx.Err()
 	case limited.Err() != nil:
-		return "", &ToolError{CauseTime, j.Converter.Timeout.String()}
+		return nil, &ToolError{CauseTime, j.Converter.Timeout.String()}
 	case errReceive != nil:
-		return "", errReceive
+		return nil, errReceive
 	case errSend != nil && !errors.Is(errSend, syscall.EPIPE): // the tool has seen only a part of the file
-		return "", errSend
+		return nil, errSend
 	case err != nil:
-		return "", &ToolError{CauseCannotStart, err.Error()}
+		return nil, &ToolError{CauseCannotStart, err.Error()}
 	case done.Tool.Cause != nil:
-		return "", done.Tool.Cause
+		return nil, done.Tool.Cause
 	case done.Tool.Failed:
-		return "", ErrConverter
+		return nil, ErrConverter
 	}
-	return done.Tool.Version, errSend
+	return done.Tool.Verdicts, errSend
 }
 
 // runHere does the job in an instance.
 func (j toolJob) runHere(ctx context.Context, std pipes) (toolResult, error) {
-	version, err := j.runTool(ctx, std)
+	verdicts, err := j.runTool(ctx, std)
 
 	cause, known := errors.AsType[*ToolError](err)
 	switch {
@@ -83,29 +84,32 @@ func (j toolJob) runHere(ctx context.Context, std pipes) (toolResult, error) {
 	case errors.Is(err, ErrNotInstalled): // the node has found it
 		return toolResult{}, fmt.Errorf("cannot read the program of %s; see `dengbei node doctor`", j.Tool.Package())
 	}
-	return toolResult{Version: version}, err
+	return toolResult{Verdicts: verdicts}, err
 }
 
-func (j toolJob) runTool(ctx context.Context, std pipes) (version string, _ error) {
+func (j toolJob) runTool(ctx context.Context, std pipes) ([]verdict, error) {
 	parent, err := os.MkdirTemp("", "dengbei-convert-")
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer os.RemoveAll(parent)
 	dir := filepath.Join(parent, "work")
 
 	if j.Tool == VeraPDF {
-		return j.Converter.Validate(ctx, std.in, dir)
+		if len(j.SizesBytes) == 0 { // a node of an earlier release would take an empty answer for a pass
+			return nil, errors.New("no files to validate: restart the node")
+		}
+		return j.Converter.verdicts(ctx, std.in, j.SizesBytes, dir)
 	}
 	path, err := j.Converter.ToPDFA(ctx, j.Tool, std.in, dir)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	result, err := os.Open(path)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer result.Close()
 	_, err = io.Copy(std.out, result)
-	return "", err
+	return nil, err
 }

@@ -15,7 +15,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/payload"
@@ -79,54 +78,93 @@ func blame(err error) error {
 // maxFiles keeps the notes on an item's files within the metadata of a record.
 const maxFiles = intake.MaxElements - 50
 
-// convert converts all files of an item that the policy covers, or none, and submits them.
-func (s *Service) convert(ctx context.Context, rec *registrypb.Record, c *candidate) (id digest.Digest, err error) {
+// draft is the conversion of one item before it is submitted.
+type draft struct {
+	submission *intake.Submission // of one record
+	results    []convertedFile
+	invalid    error // what the validator has against a result
+}
+
+// convertedFile is one result of a draft.
+type convertedFile struct {
+	name string // in the record
+	path string // in the working directory
+	note string // as yet without the validation
+}
+
+// addNote describes a result in the record.
+func (d *draft) addNote(r convertedFile, validation string) {
+	record := &d.submission.Records[0]
+	record.Metadata = append(record.Metadata, intake.Element{Name: itemlist.ConversionElement, Value: r.note + "；" + validation})
+}
+
+func (d *draft) open(name string) (io.ReadCloser, error) {
+	i := slices.IndexFunc(d.results, func(r convertedFile) bool { return r.name == name })
+	if i < 0 {
+		return nil, os.ErrNotExist
+	}
+	return os.Open(d.results[i].path)
+}
+
+// convert converts all files of an item that the policy covers into a new directory, or none.
+func (s *Service) convert(ctx context.Context, rec *registrypb.Record, c *candidate, dir string) (_ *draft, err error) {
 	sources := c.convertible()
 	if len(sources) > maxFiles {
-		return id, &failure{Reason: reasonLimit}
+		return nil, &failure{Reason: reasonLimit}
 	}
 	if slices.ContainsFunc(sources, func(f source) bool { return f.ofVolume }) {
-		return id, &failure{Reason: reasonShared}
+		return nil, &failure{Reason: reasonShared}
 	}
-	if err := errors.Join(os.RemoveAll(s.workDir), os.MkdirAll(s.workDir, 0o700)); err != nil {
-		return id, err
+
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
 	}
-	defer os.RemoveAll(s.workDir) // else before the next item, or with the next start
+	defer func() {
+		if err != nil {
+			_ = os.RemoveAll(dir) // else with its batch
+		}
+	}()
 	payload, err := s.c.Lists.OpenPayload(ctx, rec)
 	if err != nil {
-		return id, err
+		return nil, err
 	}
 	defer payload.Close()
-	record, results := describe(rec, c), map[string]string{}
+
+	record, taken := describe(rec, c), map[string]bool{}
+	var results []convertedFile
 	for i, from := range sources {
-		name, result := resultName(from.Path, results), filepath.Join(s.workDir, strconv.Itoa(i)+".pdf")
-		note, err := s.convertFile(ctx, payload, from, result)
+		name, pdf := resultName(from.Path, taken), filepath.Join(dir, strconv.Itoa(i)+".pdf")
+		note, err := s.convertFile(ctx, payload, from, pdf)
 		if err != nil {
-			return id, err
+			return nil, err
 		}
-		described, err := intake.ReadFile(ctx, result, intake.FolderOptions{})
+
+		// The quarantine takes only bytes with these digests, so it gets what the validator has seen.
+		described, err := intake.ReadFile(ctx, pdf, intake.FolderOptions{})
 		if err != nil {
-			return id, err
+			return nil, err
 		}
-		described[0].Path, results[name] = name, result
+		described[0].Path, taken[name] = name, true
 		record.Files = append(record.Files, described[0])
+
 		original := from.Path
 		if from.Container != "" { // the note is in the result's proof, which must not name the container or its folders
 			original = path.Base(from.Path)
 		}
-		record.Metadata = append(record.Metadata, intake.Element{Name: itemlist.ConversionElement, Value: fmt.Sprintf("%s → %s：%s", original, name, note)})
+		results = append(results, convertedFile{name: name, path: pdf, note: fmt.Sprintf("%s → %s：%s", original, name, note)})
 	}
+
 	sub := &intake.Submission{
 		Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Class: rec.GetClass(), Batch: recordinfo.ConversionBatch(c.id), Records: []intake.Record{record},
 	}
-	return s.c.Ingest.SubmitDerived(ctx, sub, func(name string) (io.ReadCloser, error) { return os.Open(results[name]) })
+	return &draft{submission: sub, results: results}, nil
 }
 
 // resultName returns a name for the PDF of a file that is not among those taken.
-func resultName(original string, taken map[string]string) string {
+func resultName(original string, taken map[string]bool) string {
 	base := strings.TrimSuffix(path.Base(original), path.Ext(original))
 	name := base + ".pdf"
-	for n := 2; taken[name] != ""; n++ {
+	for n := 2; taken[name]; n++ {
 		name = fmt.Sprintf("%s (%d).pdf", base, n)
 	}
 	return name
@@ -186,8 +224,7 @@ func (s *Service) convertFile(ctx context.Context, payload *itemlist.Payload, fr
 	if len(converted.Comments) < len(original.Comments) {
 		return "", &failure{Reason: reasonComments}
 	}
-	validation, err := s.validate(ctx, result)
-	return noteOf(from, original, converted) + "；" + validation, err
+	return noteOf(from, original, converted), nil
 }
 
 // print has a converter write the PDF/A of a frozen copy to result, and measures it.
@@ -218,25 +255,6 @@ func openVerified(from *itemlist.Payload, f item.File) (*payload.File, error) {
 		return nil, errors.Join(digest.ErrMismatch, content.Close())
 	}
 	return content, nil
-}
-
-// validate returns what a note says about a result's conformance to PDF/A. A validator that the configuration names must be there.
-func (s *Service) validate(ctx context.Context, result string) (string, error) {
-	if !s.converter.Installed(render.VeraPDF) {
-		if named := s.c.Node.Conversion.VeraPDF; named != "" && named != programs.Off {
-			return "", &failure{Reason: reasonNotInstalled, Detail: render.VeraPDF.Package()}
-		}
-		return "PDF/A 未经验证（not validated）", nil
-	}
-	f, err := os.Open(result)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	dir := filepath.Join(s.workDir, "validator")
-	defer os.RemoveAll(dir)
-	version, err := s.converter.Validate(ctx, f, dir)
-	return "经 veraPDF " + version + " 验证符合 PDF/A-2b（validated）", err
 }
 
 // noteOf says how a result compares with its original.

@@ -105,17 +105,12 @@ func (s *Service) work(ctx context.Context) error {
 	if err := os.RemoveAll(s.workDir); err != nil { // of a process that was killed
 		return err
 	}
-	converting, cancel := context.WithCancel(ctx)
-	defer cancel()
-	s.mu.Lock()
-	r := s.run
-	s.interrupt = cancel
-	s.mu.Unlock()
+	r := s.current()
 	if !r.active() {
 		return nil
 	}
 	if !r.Stopped {
-		if err := s.convertAll(converting, r); err != nil && !s.current().Stopped {
+		if err := s.convertAll(ctx, r); err != nil && !s.current().Stopped {
 			return err
 		}
 	}
@@ -128,6 +123,25 @@ func (s *Service) work(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// unlessStopped does work that a stop of the run interrupts. Finishing a batch is no such work: what is converted is still registered.
+func (s *Service) unlessStopped(ctx context.Context, work func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.mu.Lock()
+	s.interrupt = cancel
+	stopped := s.run.Stopped
+	s.mu.Unlock()
+	if stopped {
+		return context.Canceled
+	}
+
+	err := work(ctx)
+	if err != nil && ctx.Err() != nil { // no item is to blame
+		return ctx.Err()
+	}
+	return err
 }
 
 // selected returns the records that a run has not finished with, in order.
@@ -193,86 +207,126 @@ func (s *Service) count(ctx context.Context, r run, seqs []uint64) error {
 const wholeRecord = 1<<31 - 1
 
 func (s *Service) convertAll(ctx context.Context, r run) error {
-	seqs, err := s.selected(ctx, r)
-	if err == nil && !r.Counted {
-		err = s.count(ctx, r, seqs)
-	}
+	var seqs []uint64
+	err := s.unlessStopped(ctx, func(ctx context.Context) (err error) {
+		if seqs, err = s.selected(ctx, r); err != nil || r.Counted {
+			return err
+		}
+		return s.count(ctx, r, seqs)
+	})
 	if err != nil {
 		return err
+	}
+
+	b := &batch{maxItems: maxBatchItems}
+	if r.Counted { // what has ended the last attempt may end this one too, so it risks only one item at first
+		b.maxItems = 1
 	}
 	for _, seq := range seqs {
 		if seq == r.Seq && r.Ordinal == wholeRecord {
 			continue
 		}
-		rec, items, err := s.wanted(ctx, r, seq)
-		if f, failed := errors.AsType[*failure](err); failed {
-			f.Item = rec.GetNumber()
-			err = s.noteFailure(seq, wholeRecord, *f)
+		if err = s.convertRecord(ctx, b, r, seq); err != nil {
+			break
 		}
-		if err != nil {
+	}
+
+	if ctx.Err() != nil {
+		return errors.Join(ctx.Err(), os.RemoveAll(s.workDir))
+	}
+	return errors.Join(err, s.finish(ctx, b)) // also after a stop, or if the next item has to wait
+}
+
+// convertRecord converts the items of a record that a run still wants.
+func (s *Service) convertRecord(ctx context.Context, b *batch, r run, seq uint64) error {
+	var rec *registrypb.Record
+	var items []*candidate
+	err := s.unlessStopped(ctx, func(ctx context.Context) (err error) {
+		rec, items, err = s.wanted(ctx, r, seq)
+		return err
+	})
+	if f, failed := errors.AsType[*failure](err); failed {
+		return s.add(ctx, b, entry{seq: seq, id: item.ID{Record: rec.GetNumber(), Ordinal: wholeRecord}, failure: f})
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, c := range items {
+		if err := s.step(ctx, b, seq, c); err != nil {
 			return err
-		}
-		for _, c := range items {
-			if err := s.step(ctx, seq, c); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
-// step converts one item and notes what came of it.
-func (s *Service) step(ctx context.Context, seq uint64, c *candidate) error {
-	if len(s.current().Pending) >= maxPending {
-		if err := s.settle(ctx); err != nil {
+// prepare gives an entry the item's result in the quarantine, or else a draft in dir, unless a conversion is registered.
+func (s *Service) prepare(ctx context.Context, e *entry, c *candidate, dir string) error {
+	// In this order, for a submission moves from the quarantine to the catalogue.
+	if earlier := s.c.Quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases(), Batch: recordinfo.ConversionBatch(c.id)}); len(earlier) > 0 {
+		e.submission = earlier[0].ID
+		return nil
+	}
+	if err := errors.Join(s.c.Ingest.MaySubmitOwn(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
+		return err
+	}
+	if done, err := s.converted(ctx, c); done || err != nil {
+		return err
+	}
+
+	rec, err := s.original(*e)
+	if err != nil {
+		return err
+	}
+	e.draft, err = s.convert(ctx, rec, c, dir)
+	return err
+}
+
+// original returns the record of an entry, or a failure if its item may no longer be converted.
+func (s *Service) original(e entry) (*registrypb.Record, error) {
+	rec, err := s.c.Ledger.State().RecordBySeq(e.seq)
+	if err == nil && !convertible(rec, e.id) {
+		return nil, &failure{Reason: reasonWithdrawn}
+	}
+	return rec, err
+}
+
+// submit puts the draft of an entry into the quarantine, unless it is invalid.
+func (s *Service) submit(ctx context.Context, e entry) (id digest.Digest, _ error) {
+	if e.draft.invalid != nil {
+		return id, e.draft.invalid
+	}
+
+	// Both may have changed while the draft waited.
+	if err := s.c.Ingest.MaySubmitOwn(); err != nil {
+		return id, err
+	}
+	if _, err := s.original(e); err != nil {
+		return id, err
+	}
+	return s.c.Ingest.SubmitDerived(ctx, e.draft.submission, e.draft.open)
+}
+
+// note moves the run behind an entry.
+func (s *Service) note(e entry) error {
+	if e.failure != nil {
+		e.failure.Item = e.id.Record
+		if e.id.Ordinal != wholeRecord {
+			e.failure.Item = e.id.String()
+		}
+		if err := s.audit(logbook.Failed, e.failure.Item+" "+e.failure.Reason); err != nil {
 			return err
 		}
 	}
-	id, err := s.submit(ctx, seq, c)
-	if f, failed := errors.AsType[*failure](blame(err)); failed && ctx.Err() == nil {
-		f.Item = c.id.String()
-		return s.noteFailure(seq, c.id.Ordinal, *f)
-	}
-	if err != nil {
-		return err
-	}
+
 	return s.update(func(r *run) error {
-		if r.Seq, r.Ordinal = seq, c.id.Ordinal; !id.IsZero() {
-			r.Pending = append(r.Pending, pending{c.id, id})
+		r.Seq, r.Ordinal = e.seq, e.id.Ordinal
+		switch {
+		case e.failure != nil:
+			r.fail(*e.failure)
+		case !e.submission.IsZero():
+			r.Pending = append(r.Pending, pending{e.id, e.submission})
 		}
-		return nil
-	})
-}
-
-// submit returns the submission of an item's conversion, which it makes unless the quarantine has one. It is zero if one is registered.
-func (s *Service) submit(ctx context.Context, seq uint64, c *candidate) (id digest.Digest, err error) {
-	// In this order, for a submission moves from the quarantine to the catalogue.
-	if earlier := s.c.Quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases(), Batch: recordinfo.ConversionBatch(c.id)}); len(earlier) > 0 {
-		return earlier[0].ID, nil
-	}
-	if err := errors.Join(s.c.Ingest.MaySubmitOwn(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
-		return id, err
-	}
-	if done, err := s.converted(ctx, c); done || err != nil {
-		return id, err
-	}
-	rec, err := s.c.Ledger.State().RecordBySeq(seq)
-	if err != nil {
-		return id, err
-	}
-	if !convertible(rec, c.id) {
-		return id, &failure{Reason: reasonWithdrawn}
-	}
-	return s.convert(ctx, rec, c)
-}
-
-func (s *Service) noteFailure(seq uint64, ordinal int, f failure) error {
-	if err := s.audit(logbook.Failed, f.Item+" "+f.Reason); err != nil {
-		return err
-	}
-	return s.update(func(r *run) error {
-		r.Seq, r.Ordinal = seq, ordinal
-		r.fail(f)
 		return nil
 	})
 }

@@ -4,7 +4,8 @@
 // inspected and registered like any submission. Two officers start a run; the registrar who prepared it is the one who accepts its results.
 //
 // A run is one small file, which holds IDs and no titles. An item's result is durable in the quarantine before the file says so, and is found
-// there again after a crash, so no item is converted twice.
+// there again after a crash, so no item is converted twice. Results are validated in batches before they enter the quarantine, and a crash
+// only repeats the work on one batch.
 package conversion
 
 import (
@@ -58,7 +59,7 @@ type Service struct {
 	c         Config
 	policy    policy
 	converter render.Converter
-	workDir   string // holds files in the clear while an item is converted
+	workDir   string // holds files in the clear while a batch is converted
 	wake      chan struct{}
 	census    census
 
