@@ -73,10 +73,11 @@ func nodeArrows() map[string][]string {
 	table[ingest] = slices.DeleteFunc(table[ingest], func(name string) bool { return slices.Contains(derived, path.Base(name)) })
 	// The parts of the render worker read files and know nothing of the node.
 	const render = "node/internal/render"
-	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/inspection/delivery"}
+	table[render] = []string{render + "/document", render + "/sandbox", render + "/textdiff", "registry/certificatepdf", "registry/inspection/delivery"}
 	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", render + "/office", render + "/textdiff", render + "/tiff", "registry/...",
 		render + "/pdffonts", render + "/jpegheader", render + "/pagetext"}
 	table["node/internal/accession/pagecount"] = []string{render + "/tiff"}
+	table[render+"/sandbox"] = nil
 	table[render+"/pdffonts"] = nil
 	table[render+"/jpegheader"] = nil
 	table[render+"/pagetext"] = nil

@@ -19,6 +19,4 @@ func confinedStart(cmd *exec.Cmd, _, _ string) error { return cmd.Start() }
 
 func memoryFile() (*os.File, error) { return nil, errors.New("OCR runs on Linux only") }
 
-func landlockVersion() int { return 0 }
-
 func delegate(context.Context, job, pipes) (report, error) { return report{}, ErrUnavailable }

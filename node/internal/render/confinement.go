@@ -4,6 +4,8 @@ import (
 	"context"
 	"os"
 	"time"
+
+	"dengbei/node/internal/render/sandbox"
 )
 
 // Confinement is what keeps converters, OCR and workers from the node's keys and the network. The values are those of the API.
@@ -33,7 +35,7 @@ type probeResult struct {
 // Probe measures the confinement in force. It also returns those of the needed files that the render service cannot read.
 func Probe(ctx context.Context, dataDir string, needed ...string) (_ Confinement, unreadable []string) {
 	switch {
-	case !hasService() && landlockVersion() > 0:
+	case !hasService() && sandbox.LandlockVersion() > 0:
 		return ByLandlock, nil
 	case !hasService():
 		return Unconfined, nil

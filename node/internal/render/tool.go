@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"dengbei/node/internal/render/sandbox"
 )
 
 // Cause is why a [Tool] gave no usable result. The values are reasons of the API.
@@ -40,11 +42,6 @@ func (e *ToolError) Unwrap() error {
 	return ErrConverter
 }
 
-const maxOutputBytes = 2 << 30 // of any file that a converter writes
-
-// shortOfMemory ends the output of a program that came near its limit, or was killed as Linux does when memory runs out.
-const shortOfMemory = "dengbei: short of memory"
-
 // outcome is how a confined program ended.
 type outcome struct {
 	failed   bool
@@ -77,7 +74,7 @@ func (c Converter) diagnose(ctx context.Context, t Tool, dir, program string, en
 	switch {
 	case ended.says("No space left on device", "Disk quota exceeded", "Class:Space", "insufficient free disk space"):
 		return &ToolError{Cause: CauseDiskFull}
-	case ended.says(shortOfMemory, "VMerror", "bad_alloc", "Cannot allocate memory", "OutOfMemory", "insufficient memory", "failed to map segment", "cannot map zero-fill"):
+	case ended.says(sandbox.ShortOfMemory, "VMerror", "bad_alloc", "Cannot allocate memory", "OutOfMemory", "insufficient memory", "failed to map segment", "cannot map zero-fill"):
 		return &ToolError{CauseMemory, fmt.Sprintf("%d MiB", c.MemoryBytes>>20)}
 	}
 	// A start without the document tells a broken installation from a difficult file, and its output may be shown.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+
+	"dengbei/node/internal/render/sandbox"
 )
 
 // toolJob is one run of a converter or the validator in the render service. A converter's input is the file, and its output the PDF/A.
@@ -46,7 +48,7 @@ func (j toolJob) delegate(ctx context.Context, content io.Reader, output string)
 	})
 	copying.Go(func() {
 		defer own.in.Close()
-		errReceive = writeNew(output, io.LimitReader(own.in, 2*maxOutputBytes)) // notes are added to what the tool has written
+		errReceive = writeNew(output, io.LimitReader(own.in, 2*sandbox.MaxOutputBytes)) // notes are added to what the tool has written
 	})
 	done, err := delegate(limited, job{Tool: &j}, theirs)
 	theirs.close()

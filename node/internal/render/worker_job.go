@@ -57,19 +57,25 @@ func (j workerJob) runHere(ctx context.Context, std pipes, workDir string, env .
 
 	done := make(chan error)
 	go func() { done <- cmd.Wait() }()
-	for tick := time.Tick(10 * time.Millisecond); ; {
+	for roomBytes := int64(0); ; {
 		select {
 		case <-done:
 			killGroup(cmd.Process) // the programs of a worker that has crashed
 			exit.State, exit.Stderr = cmd.ProcessState.String(), string(stderr.text)
 			return exit, nil
-		case <-tick:
-			if memoryOf(cmd.Process.Pid) > j.MemoryBytes {
+		case <-time.After(watchInterval(roomBytes)):
+			if roomBytes = j.MemoryBytes - memoryOf(cmd.Process.Pid); roomBytes < 0 {
 				exit.OverLimit = j.MemoryBytes
 				killGroup(cmd.Process)
 			}
 		}
 	}
+}
+
+// watchInterval returns when to look again at memory or a disk that has some room left: before a program could have filled it.
+func watchInterval(roomBytes int64) time.Duration {
+	const bytesPerMillisecond, shortest, longest = 10 << 20, 5, 100
+	return time.Duration(min(max(roomBytes/bytesPerMillisecond, shortest), longest)) * time.Millisecond
 }
 
 // programPaths returns the variables by which programs are found. The rest of the node's environment may hold passwords.
