@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -130,6 +131,10 @@ func runs(dengbei string) []run {
 			rows: []string{"until searchable, for each page", "once OCR has begun, for each page", "a search during OCR: median", "a page during OCR: median"},
 		},
 		{
+			name: "conversion", program: "conversion", args: []string{"--files", "2", "--large", "3", "--dengbei", dengbei},
+			rows: []string{"2 files: CPU", "3 MB: CPU"}, tools: []string{"gs", cmp.Or(os.Getenv("DENGBEI_VERAPDF"), "verapdf")},
+		},
+		{
 			name: "replication", program: "replication", args: []string{"--size", "4", "--files", "1000"}, rows: replicationRows(1000),
 			peers: []string{"rsync", "rclone", "restic"},
 		},
@@ -166,11 +171,17 @@ type run struct {
 	rows          []string // that it prints, perhaps beside others
 	peers         []string // that it compares with, if they are there
 	alone         bool     // none of them is there
+	tools         []string // that it cannot do without
 	rootTools     []string // that it runs as root
 }
 
 // skipWithoutTools skips a run that this machine or user cannot do.
 func (r run) skipWithoutTools(t *testing.T) {
+	for _, tool := range r.tools {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Skipf("it needs %s", tool)
+		}
+	}
 	for _, tool := range r.rootTools {
 		if _, err := exec.LookPath(tool); err != nil || os.Getuid() != 0 {
 			t.Skipf("it needs root and %s", tool)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"dengbei/deploy/bench/process"
@@ -53,8 +52,8 @@ func (c *centre) makeSearchable(ctx context.Context, folder string, pages int) (
 		return 0, 0, err
 	}
 
-	self := strconv.Itoa(os.Getpid())
-	began, before := time.Now(), descendantsCPU(self)
+	self := os.Getpid()
+	began, before := time.Now(), process.DescendantsCPU(self)
 	err := until(func() (bool, error) {
 		found, err := c.unit.ItemSearch.List(ctx, &nodepb.ListItemsRequest{Text: commonWord, Limit: 1})
 		for _, hit := range found.GetHits() {
@@ -63,7 +62,7 @@ func (c *centre) makeSearchable(ctx context.Context, folder string, pages int) (
 		}
 		return int(found.GetCount()) == pages, err
 	})
-	return time.Since(began), descendantsCPU(self) - before, err
+	return time.Since(began), process.DescendantsCPU(self) - before, err
 }
 
 // waits are the times that a person has waited.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -33,25 +31,4 @@ func rapidCPU(ctx context.Context, python, models string, paths []string) (time.
 		return 0, fmt.Errorf("RapidOCR: %w", err)
 	}
 	return time.ParseDuration(strings.TrimSpace(string(out)) + "s")
-}
-
-// descendantsCPU returns the CPU time of the running processes below one, with that of their children that have ended. See proc_pid_stat(5).
-func descendantsCPU(pid string) (cpu time.Duration) {
-	const parent, firstTime, times, tick = 1, 11, 4, 10 * time.Millisecond // fields after the program's name
-
-	paths, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
-	for _, path := range paths {
-		stat, _ := os.ReadFile(path) // it may have ended
-		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-		if len(fields) < firstTime+times || fields[parent] != pid {
-			continue
-		}
-
-		for _, field := range fields[firstTime:][:times] {
-			ticks, _ := strconv.Atoi(field)
-			cpu += time.Duration(ticks) * tick
-		}
-		cpu += descendantsCPU(filepath.Base(filepath.Dir(path)))
-	}
-	return cpu
 }
