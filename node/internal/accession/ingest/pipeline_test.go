@@ -154,6 +154,7 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 			hidden.Fields[recordinfo.SealedIssuer], hidden.Fields[keyring.HiddenBatch] = "", sub.Batch
 			hidden.Fields[tlog.FieldPayload.String()] = hiddenPayload(rec)
 			hidden.Fields[keyring.HiddenEndorsement] = strings.Repeat("A", 88) + " " + strings.Repeat("A", 96)
+			hidden.SealTerms(rec, rec.Terms())
 			plain, err := hidden.Encode()
 			if err != nil {
 				t.Fatal(err)
