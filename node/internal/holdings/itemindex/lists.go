@@ -90,7 +90,7 @@ func (w *writer) insert(e *entry) error {
 	if err != nil {
 		return err
 	}
-	w.exec("INSERT INTO item VALUES (?, ?, 0, 0, 1)", e.key, stored)
+	w.exec("INSERT INTO item (id, json, outdated, stale, sortable) VALUES (?, ?, 0, 0, 1)", e.key, stored)
 	w.sortKeys(insertSortKeys, e)
 	w.exec("INSERT INTO metadata_terms (rowid, terms) VALUES (?, ?)", e.key, e.terms(""))
 	if e.pending {

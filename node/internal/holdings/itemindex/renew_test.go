@@ -133,11 +133,12 @@ func TestAnIndexOfSchema5ReadsDocumentsAndFailedPicturesAgain(t *testing.T) {
 		t.Errorf("to be read again: %+v, %v; want item 2", next, err)
 	}
 
+	a.register(finance, item.Item{Files: a.file("d.txt", "泵站")})
 	a.texts["a.pdf"], a.texts["b.jpg"], a.texts["c.jpg"] = "请示 批注", "再次提取", "水闸"
 	_, err := a.Renew(ctx)
 	a.must(err)
 	a.fill()
-	for words, want := range map[string]int{"批注": 1, "海塘": 1, "再次提取": 0, "水闸": 1} {
+	for words, want := range map[string]int{"批注": 1, "海塘": 1, "再次提取": 0, "水闸": 1, "泵站": 1} {
 		if r := a.search(unitScope(finance), Query{Words: words}); r.Count != want || r.Status != (Status{}) || a.damages > 0 {
 			t.Errorf("%d hits for %s, %+v, %d damages; want %d", r.Count, words, r.Status, a.damages, want)
 		}
