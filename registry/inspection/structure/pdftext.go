@@ -237,11 +237,11 @@ func (t *pdfTextReader) paintsShapes(operator string, operands []pdfToken, resou
 		return false
 	}
 
-	name := string(operands[len(operands)-1].value)
+	name := operands[len(operands)-1].value
 	if operator == "gs" {
-		return t.dict(t.dict(t.dict(resources["ExtGState"])[name])["SMask"]) != nil
+		return t.dict(t.dict(t.dict(resources["ExtGState"])[string(name)])["SMask"]) != nil
 	}
-	_, isTiling := t.stream(t.dict(resources["Pattern"])[name])
+	_, isTiling := t.stream(t.dict(resources["Pattern"])[string(name)])
 	return isTiling
 }
 
