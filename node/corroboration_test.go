@@ -78,9 +78,13 @@ func TestCertificateWaitsForASecondCentre(t *testing.T) {
 	founder, partner := all[0], all[1]
 	submit := founder.newUnit()
 	founder.awaitCertificate(submit("beside the partner"))
-	if err := founder.certifyAlone(); !errors.Is(err, rpc.ErrState) {
-		t.Errorf("waiver without an outage = %v; want it refused", err)
+	// The record's item list follows its certificate, and for a moment the partner lacks that.
+	await(t, "the refusal of a waiver without an outage", func() bool { return errors.Is(founder.certifyAlone(), rpc.ErrState) })
+	isNotWaived := func() bool {
+		covered, err := founder.node().services.Corroboration.Covered()
+		return err == nil && covered <= founder.node().ledger.State().Size()
 	}
+	await(t, "the end of any waiver from that moment", isNotWaived)
 
 	partner.stop()
 	waiting := submit("during an outage")
@@ -90,10 +94,7 @@ func TestCertificateWaitsForASecondCentre(t *testing.T) {
 	founder.awaitCertificate(submit("later in that outage"))
 
 	partner.start()
-	await(t, "the end of the waiver", func() bool {
-		covered, err := founder.node().services.Corroboration.Covered()
-		return err == nil && covered <= founder.node().ledger.State().Size()
-	})
+	await(t, "the end of the waiver", isNotWaived)
 	partner.stop()
 	waiting = submit("during the next outage")
 	founder.wantUnvouched(waiting)
