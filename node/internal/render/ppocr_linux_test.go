@@ -65,6 +65,10 @@ func TestPPOCRReadsLayouts(t *testing.T) {
 	downwards.print("密", 60, 90, 0, 20, 0, blackInk, 0)
 	downwards.print("第十二号", 480, 50, 0, 20, 0, blackInk, 0)
 	downwards.print(prose, 297, 200, 0.5, 16, 0, blackInk, 0)
+	ringed := sheet(t, 595, 842, 0)
+	ringed.print("秘密", 170, 60, 0.5, 14, 0, blackInk, 0)
+	ringed.print("机密", 230, 60, 0.5, 14, 0, blackInk, 1)
+	ringed.print("绝密", 290, 60, 0.5, 14, 0, blackInk, 0)
 	form := sheet(t, 595, 842, 0)
 	form.print("编号：0655　密级：绝密　类别：文书", 297, 60, 0.5, 14, 0, blackInk, 0)
 
@@ -76,6 +80,7 @@ func TestPPOCRReadsLayouts(t *testing.T) {
 		"slanting":  {slanting, prose + "\n" + prose, ""},
 		"columns":   {columns, "诸葛长风为\n水利局", ""},
 		"form":      {form, "绝密 类别", "绝密"},
+		"ringed":    {ringed, "绝密", "机密"},
 		"stamped":   {stamped, "建设管理", "机密"},
 		"downwards": {downwards, prose, "秘密"},
 	} {
@@ -95,6 +100,7 @@ func TestPPOCRFindsOldAndTickedMarks(t *testing.T) {
 	for text, want := range map[string]string{
 		"絕密": "绝密", "絕\n密": "绝密", "密機": "机密", "密　絕": "绝密", "机　　　　密": "机密", "保密": "", "高密": "",
 		"□绝密　□机密　□秘密": "", "□绝密　■机密　□秘密": "机密", "密级：■公开 □秘密 □机密": "",
+		"○秘密　●机密　○绝密": "机密", "○秘密　○机密　○绝密": "", "分为绝密、机密和秘密三级，": "", "密级：口秘密V机密": "机密",
 	} {
 		p := sheet(t, 300, 200, 0)
 		for i, line := range strings.Split(text, "\n") {
