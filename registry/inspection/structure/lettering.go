@@ -139,7 +139,7 @@ func (s *shapes) applyPDF(m secrecy.Matrix, operator []byte, operands []pdfToken
 // noteLettering notes it for a page, from 1, or with 0 for a part that any page may show.
 func (x *examiner) noteLettering(page int) {
 	if x.lettered.pages == nil {
-		x.lettered = Lettering{map[int]bool{}, map[int]bool{}}
+		x.lettered = Lettering{pages: map[int]bool{}, lacking: map[int]bool{}}
 	}
 	x.lettered.pages[page], x.textLeft, x.pictures = true, true, true
 }

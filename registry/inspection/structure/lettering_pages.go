@@ -4,6 +4,10 @@ import (
 	"archive/zip"
 	"context"
 	"io"
+	"slices"
+
+	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/model"
+	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/types"
 
 	"dengbei/registry/internal/unpack"
 )
@@ -12,6 +16,8 @@ import (
 type Lettering struct {
 	pages   map[int]bool // 0 stands for shapes that any page may show
 	lacking map[int]bool
+
+	PrintsMore bool // the file has a layer that is on paper, and not on the screen
 }
 
 // Has reports that of a page which is known to draw more than text.
@@ -20,7 +26,7 @@ func (l Lettering) Has(page int) bool { return l.pages[page] || l.pages[0] }
 // IsOn reports that of a page for which it was seen on that very page.
 func (l Lettering) IsOn(page int) bool { return l.pages[page] }
 
-// Lacks reports a page that draws a picture or form which the file does not have.
+// Lacks reports a page whose content cannot be decoded, or draws a picture or form which the file does not have.
 func (l Lettering) Lacks(page int) bool { return l.lacking[page] }
 
 // LetteringOf looks at the pages from first to last, counted from 1, as [Examine] does. So OCR can read each page for which the inspection
@@ -62,6 +68,25 @@ func (x *examiner) pdfLettering(f File, first, last int) {
 	if last = min(last, len(pages)); first <= last {
 		x.pdfText(doc, pages[first-1:last], first)
 	}
+	x.lettered.PrintsMore = hasPrintOnlyLayer(doc)
+}
+
+// hasPrintOnlyLayer looks at the usage of optional content (ISO 32000-1, 8.11.4.4).
+func hasPrintOnlyLayer(doc *model.Context) bool {
+	entry := func(o types.Object, keys ...string) types.Object {
+		for _, key := range keys {
+			d, _ := doc.DereferenceDict(o) // what is none has no entries
+			o = d[key]
+		}
+		return o
+	}
+
+	layers, _ := doc.DereferenceArray(entry(doc.RootDict, "OCProperties", "OCGs"))
+	return slices.ContainsFunc(layers, func(layer types.Object) bool {
+		onScreen, _ := entry(layer, "Usage", "View", "ViewState").(types.Name)
+		onPaper, _ := entry(layer, "Usage", "Print", "PrintState").(types.Name)
+		return onScreen == "OFF" && onPaper == "ON"
+	})
 }
 
 func (x *examiner) ofdLettering(f File, first, last int) {

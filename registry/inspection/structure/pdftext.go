@@ -32,6 +32,8 @@ type pdfTextReader struct {
 	codes    []string       // of each span in a simple font, else ""
 	page     int
 	shapes   shapes // of the page
+
+	unknownGlyphs int // in a row
 }
 
 // pdfText reads pages, the forms that they draw and their annotations. Pictures, lettering, pages without text and codes without a meaning
@@ -48,13 +50,14 @@ func (x *examiner) pdfText(doc *model.Context, pages []pdfPage, first int) {
 			streams = types.Array{page["Contents"]}
 		}
 		var content []byte
+		t.page = first + i
 		for _, s := range streams {
-			if content = append(append(content, t.content(s)...), '\n'); len(content) > maxFilterBytes {
+			if content = append(append(content, t.drawing(s)...), '\n'); len(content) > maxFilterBytes {
 				x.textLeft = true
 				break
 			}
 		}
-		t.page, t.position, t.shapes = first+i, pdfPosition{page: secrecy.Identity}, shapes{}
+		t.position, t.shapes = pdfPosition{page: secrecy.Identity}, shapes{}
 		t.read(content, t.dict(p.resources), nil, 0)
 		x.textLeft = x.textLeft || t.shown == before
 		annotations, _ := doc.DereferenceArray(page["Annots"])
@@ -80,15 +83,34 @@ func (t *pdfTextReader) stream(o types.Object) (types.StreamDict, bool) {
 
 // content returns the decoded bytes of a stream, and notes it if there are none to be had.
 func (t *pdfTextReader) content(o types.Object) []byte {
+	b, _ := t.decode(o)
+	return b
+}
+
+// drawing is content for a stream of the page. A viewer leaves out what is damaged, without a word.
+func (t *pdfTextReader) drawing(o types.Object) []byte {
+	b, isDamaged := t.decode(o)
+	if isDamaged {
+		t.noteLacking()
+	}
+	return b
+}
+
+func (t *pdfTextReader) decode(o types.Object) (b []byte, isDamaged bool) {
 	sd, ok := t.stream(o)
 	if !ok || t.room < 0 || t.x.ctx.Err() != nil {
 		t.x.textLeft = true
-		return nil
+		return nil, false
 	}
 	b, err := applyFilters(&sd, sd.FilterPipeline)
 	t.room -= len(b)
 	t.x.textLeft = t.x.textLeft || err != nil
-	return b
+	return b, err != nil && len(sd.Raw) > 0
+}
+
+func (t *pdfTextReader) noteLacking() {
+	t.x.noteLettering(t.page)
+	t.x.lettered.lacking[t.page] = true
 }
 
 func (t *pdfTextReader) annotation(a types.Dict) {
@@ -129,7 +151,7 @@ func (t *pdfTextReader) form(o types.Object, resources types.Dict, font *pdfFont
 	outer, before := t.position.page, t.shapes.lettered
 	t.shapes.lettered = false
 	t.position.page = t.matrix(sd.Dict["Matrix"]).Then(outer)
-	t.read(t.content(o), resources, font, depth+1)
+	t.read(t.drawing(o), resources, font, depth+1)
 	t.position.page, t.forms[ref], t.shapes.lettered = outer, t.shapes.lettered, before || t.shapes.lettered
 }
 
@@ -225,8 +247,7 @@ func (t *pdfTextReader) read(l pdfLexer, resources types.Dict, font *pdfFont, de
 // draw follows the operator that draws an XObject.
 func (t *pdfTextReader) draw(o types.Object, resources types.Dict, font *pdfFont, depth int) {
 	if _, isThere := t.stream(o); !isThere {
-		t.x.noteLettering(t.page)
-		t.x.lettered.lacking[t.page] = true
+		t.noteLacking()
 	}
 	t.form(o, resources, font, depth)
 }
@@ -265,9 +286,8 @@ func (t *pdfTextReader) show(font *pdfFont, operands []pdfToken) {
 		if t.piece = t.piece[:0]; font != nil {
 			t.piece, known = font.appendText(t.piece, o.value)
 		}
-		if len(o.value) > 0 && (!known || font.drawn) { // only OCR can tell what such glyphs say
-			t.shapes.lettered = true
-		}
+		t.x.textLeft = t.x.textLeft || !known
+		t.countUnknown(font, o.value, known)
 		t.shown += utf8.RuneCount(t.piece)
 		t.x.text.write(t.piece)
 		if len(t.spans) < secrecy.MaxSpans {
@@ -277,6 +297,21 @@ func (t *pdfTextReader) show(font *pdfFont, operands []pdfToken) {
 			}
 			t.spans, t.codes = append(t.spans, t.position.draw(string(t.piece))), append(t.codes, codes)
 		}
+	}
+}
+
+// countUnknown takes two glyphs in a row without a meaning for lettering, which only OCR can read. A single one is mostly a bullet.
+func (t *pdfTextReader) countUnknown(font *pdfFont, codes []byte, known bool) {
+	switch {
+	case font == nil:
+		t.unknownGlyphs += len(codes)
+	case !known || font.drawn:
+		t.unknownGlyphs += len(codes) / font.codeBytes
+	case len(bytes.TrimSpace(t.piece)) > 0:
+		t.unknownGlyphs = 0
+	}
+	if t.unknownGlyphs >= 2 {
+		t.shapes.lettered, t.unknownGlyphs = true, 0
 	}
 }
 

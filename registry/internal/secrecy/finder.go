@@ -188,6 +188,9 @@ func (f *Finder) row(at place, cells ...string) {
 
 // judge returns the mark in a line with the character 密, or "". bare is as in [found].
 func (f *Finder) judge(at place, line string, inForm bool) (mark string, bare bool) {
+	if mark := leftwards(line); mark != "" {
+		return mark, false
+	}
 	if len(line) > maxLineBytes || !mayMark(line) {
 		return "", false
 	}
@@ -242,6 +245,20 @@ func (f *Finder) judge(at place, line string, inForm bool) (mark string, bare bo
 		return markText(m[0]), true
 	}
 	return "", false
+}
+
+// leftwards returns the mark in a line that has nothing but one, written from right to left as on old papers.
+func leftwards(line string) string {
+	if len(line) > 48 || !strings.ContainsAny(line, "機絕絶祕★") { // 密机 is the end of an ordinary word
+		return ""
+	}
+
+	reversed := []rune(normalise(line))
+	slices.Reverse(reversed)
+	if m := markParts.FindString(string(reversed)); m == string(reversed) {
+		return markText(m)
+	}
+	return ""
 }
 
 // tableRow returns the first mark in the cells that take their meaning from the cell before them or from a heading, or "".

@@ -4,7 +4,10 @@ import "testing"
 
 func TestRecognisedRows(t *testing.T) {
 	for text, want := range map[string]string{
-		"编号：0655密级：绝密共3页":                  "绝密",
+		"密　機":             "机密",
+		"年十★密機":           "机密★十年",
+		"加密機":             "",
+		"编号：0655密级：绝密共3页": "绝密",
 		"2\t宋伟玉\t审核\t姜锦磊\t机密文件":            "",
 		"2\t宋伟玉\t审核\t姜锦磊\t机密":              "机密",
 		"0012\t机密文件\t特急\t第1页":              "机密",

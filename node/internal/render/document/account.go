@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"image"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"unicode"
 
@@ -19,12 +21,15 @@ type account struct {
 	undrawn  bool    // it has something that is known not to be drawn
 }
 
+// fullPage is the share of a page that its scan covers at least.
+const fullPage = 0.9
+
 // needsOCR reports whether the page may say more than its text.
 func (a account) needsOCR() bool { return a.pictures > 0 || a.outlines || a.undrawn }
 
 // isTranscribed reports a scan that has its text already, as a double-layer PDF does. That text may still lack a stamp.
 func (a account) isTranscribed() bool {
-	const fullPage, manyChars = 0.9, 120 // different ones, since a watermark repeats a few
+	const manyChars = 120 // different ones, since a watermark repeats a few
 	han := slices.DeleteFunc([]rune(a.text), func(r rune) bool { return !unicode.Is(unicode.Han, r) })
 	slices.Sort(han)
 	return a.pictures >= fullPage && len(slices.Compact(han)) >= manyChars
@@ -54,12 +59,19 @@ func (s survey) account(page int) (account, error) {
 	}
 
 	a := account{text: text, pictures: g.pictures, undrawn: g.undrawn, outlines: g.stamped || hasUnknownGlyphs(text)}
-	if !a.needsOCR() {
-		lettering := s.lettering()
-		a.outlines, a.undrawn = lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1), lettering.Lacks(page+1)
+	if g.pictures >= fullPage { // a file of scans is large, and slow to parse
+		return a, nil
 	}
+
+	lettering := s.lettering()
+	mayBeTicked := offersLevels.MatchString(text) && (g.shapes || strings.ContainsAny(text, "√✓✔"))
+	a.outlines = a.outlines || mayBeTicked || lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1)
+	a.undrawn = a.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore
 	return a, nil
 }
+
+// offersLevels matches a choice of secrecy levels. A tick that is drawn at one of them is not in the text.
+var offersLevels = regexp.MustCompile(`[绝机秘絕機]密[^密\n。，、]{0,8}[绝机秘絕機]密`)
 
 // drawForViewer is [drawPage] for a person. Only a page that comes out blank is worth the time to look for what the file lacks.
 func (e *Engine) drawForViewer(f File, doc document, page, pixels int, notes *Notes) (*image.RGBA, error) {

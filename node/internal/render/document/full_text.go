@@ -83,7 +83,7 @@ func (x *extractor) readInto(s *Scan, doc document, page int, shown account) (er
 		head, err = x.readHead(doc, page, &notes)
 		read = reading{variants: strings.FieldsFunc(head, func(r rune) bool { return r == '\n' }), legible: true}
 	} else {
-		read, err = x.readPage(doc, page, &notes)
+		read, err = x.readPage(doc, page, x.picture > 0, &notes)
 	}
 	if err != nil {
 		return err

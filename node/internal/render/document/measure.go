@@ -2,6 +2,7 @@ package document
 
 import (
 	"cmp"
+	"fmt"
 	"image"
 	"io"
 	"path"
@@ -101,7 +102,12 @@ func (e *Engine) Measure(f File) (m Measure, err error) {
 		m.Producer = trim(meta.Value, 100)
 	}
 	m.Pages = pdf.pages()
+	e.cfg.Step(e.cfg.Timeout)
+	lettering := e.survey(f, doc, 0, m.Pages).lettering()
 	for page := range m.Pages {
+		if lettering.Lacks(page + 1) { // it would be blank in the result too, and so compare as equal
+			return m, fmt.Errorf("page %d cannot be drawn", page+1)
+		}
 		e.cfg.Step(e.cfg.Timeout)
 		m.Garbled = !pdf.legible(page) || m.Garbled
 		if m.Comments, err = pdf.appendComments(m.Comments, page); err != nil {

@@ -18,16 +18,21 @@ type reading struct {
 
 func (e *Engine) hasPPOCR() bool { return EngineOf(e.cfg.OCR) == PPOCREngine }
 
-// readPage draws a page and reads all of it.
-func (e *Engine) readPage(doc document, page int, notes *Notes) (reading, error) {
+// readPage draws a page and reads all of it. In a document, a small picture that OCR can make nothing of is a logo or a signature.
+func (e *Engine) readPage(doc document, page int, isPasted bool, notes *Notes) (r reading, _ error) {
+	const smallPixels = 500 * 500
 	img, err := drawPage(doc, page, ocrPixels, notes)
-	switch {
-	case err != nil:
-		return reading{}, err
-	case e.hasPPOCR():
-		return e.readWithPPOCR(img, scopePage)
+	if err != nil {
+		return r, err
 	}
-	return e.recognise(img)
+
+	if e.hasPPOCR() {
+		r, err = e.readWithPPOCR(img, scopePage)
+	} else {
+		r, err = e.recognise(img)
+	}
+	r.legible = r.legible || isPasted && img.Rect.Dx()*img.Rect.Dy() <= smallPixels
+	return r, err
 }
 
 // readHead draws a page, and returns the lines that may hold a secrecy mark, some in several readings.
