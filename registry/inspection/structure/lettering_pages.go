@@ -54,7 +54,13 @@ func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering)
 }
 
 func (x *examiner) pdfLettering(f File, first, last int) {
-	if f.Size > maxPDFBytes || followPDF(f) != "" {
+	if f.Size > maxPDFBytes { // a sound file, of whose fonts nothing is known
+		for page := first; page <= last; page++ {
+			x.noteLettering(page)
+		}
+		return
+	}
+	if followPDF(f) != "" {
 		x.noteLettering(0)
 		return
 	}
