@@ -130,6 +130,11 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 			return doc, k.stalled(ctx, r.GetRepository(), fmt.Errorf("delete %s by order %d: %w", name, r.GetManifestSequence(), err))
 		}
 	}
+
+	isNeeded := func(name string) bool { _, inSet := set.File(name); return inSet || spared[name] }
+	if err := k.eraseReport(r, isNeeded); err != nil {
+		return doc, err
+	}
 	return doc, end(locks.Result(collect("", k.otherLocks(ctx, files, r, set))))
 }
 

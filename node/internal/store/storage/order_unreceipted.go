@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -107,27 +108,28 @@ func (s *Service) followUnassigned(ctx context.Context, r *registrypb.Repository
 	if obeyed, err := s.ownerHasDeleted(x); err != nil || !obeyed { // else the owner may still undo the order
 		return false, err
 	}
-	if err := s.eraseReport(x); err != nil {
+	if err := s.repos.eraseReport(x, func(string) bool { return false }); err != nil {
 		return false, err
 	}
 	return s.confirmDeletion(ctx, x, &registrypb.Deletion{})
 }
 
-// eraseReport deletes the inspection report of a purged record. Documents outlast a surplus copy, and may come before the first pack.
-func (s *Service) eraseReport(x *registrypb.Release) error {
+// eraseReport deletes the inspection report of a purged record, unless its name is needed. Documents outlast a surplus copy and a revert,
+// and may come before the first pack, so the order may not list it.
+func (k *Repositories) eraseReport(x *registrypb.Release, isNeeded func(name string) bool) error {
 	if !isPurge(x) {
 		return nil
 	}
-	rec, err := s.ledger.State().RecordBySeq(x.GetTerms().GetPurge().GetSeq())
+	rec, err := k.ledger.State().RecordBySeq(x.GetTerms().GetPurge().GetSeq())
 	if err != nil || len(rec.GetContent().GetSealedReport()) == 0 {
 		return err
 	}
 
 	report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport())
-	if err := errors.Join(err, s.ledger.State().VerifyOrder(x)); err != nil {
+	if err := errors.Join(err, k.ledger.State().VerifyOrder(x)); err != nil || isNeeded(filestore.DocumentName(report)) {
 		return err
 	}
-	return s.docs.Erase(x.GetRepository(), report)
+	return k.docs.Erase(x.GetRepository(), report)
 }
 
 // isAsked reports whether the papers of an order wait for this centre's word even if it has no file.
