@@ -68,13 +68,14 @@ func TestViewerAndIndexShareTheAccountOfAPage(t *testing.T) {
 		"soft mask.pdf":     {withResources("/ExtGState<</G<</SMask<</S/Alpha/G 5 0 R>>>>>>", "/G gs 0 0 99 99 re f", "/Subtype/Form/Group<</S/Transparency>>"), 1, 1, false},
 		"type 3.pdf": {withResources("/Font<</T<</Type/Font/Subtype/Type3/FontBBox[0 0 99 99]/FontMatrix[.01 0 0 .01 0 0]/FirstChar 65/LastChar 65/Widths[99]"+
 			"/Encoding<</Differences[65/A]>>/CharProcs<</A 5 0 R>>>>>>", "BT /T 16 Tf (AA) Tj ET", ""), 1, 1, false},
-		"choice.pdf":          {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), 1, 1, false},
-		"garbled content.pdf": {garbled, 1, 1, true},
-		"large blocks.pdf":    {string(structuretest.DrawnPDF(text + blocks.String())), 1, 1, false},
-		"lost picture.pdf":    {string(structuretest.DrawnPDF("/I Do")), 1, 1, true},
-		"printed stamp.pdf":   {squarePDF("", "/Annots[<</Subtype/Watermark/F 36/Rect[0 0 99 99]/AP<</N 5 0 R>>>>]", body), 1, 1, true},
-		"text.ofd":            {string(structuretest.TextOFD("通知")), 0, 0, false},
-		"one outline.ofd":     {string(structuretest.DrawnOFD(ofdPath, strings.Repeat("通知", 60))), 1, 1, false},
+		"choice.pdf":             {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), 1, 1, false},
+		"garbled content.pdf":    {garbled, 1, 1, true},
+		"too large to parse.pdf": {string(structuretest.DrawnPDF("", strings.Repeat(" ", 32<<20)+text)), 2, 2, true},
+		"large blocks.pdf":       {string(structuretest.DrawnPDF(text + blocks.String())), 1, 1, false},
+		"lost picture.pdf":       {string(structuretest.DrawnPDF("/I Do")), 1, 1, true},
+		"printed stamp.pdf":      {squarePDF("", "/Annots[<</Subtype/Watermark/F 36/Rect[0 0 99 99]/AP<</N 5 0 R>>>>]", body), 1, 1, true},
+		"text.ofd":               {string(structuretest.TextOFD("通知")), 0, 0, false},
+		"one outline.ofd":        {string(structuretest.DrawnOFD(ofdPath, strings.Repeat("通知", 60))), 1, 1, false},
 	} {
 		got, err := r.Extract(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)), nil, Part{})
 		if err != nil || got.Scanned != tt.scanned || got.Unread != tt.unread {

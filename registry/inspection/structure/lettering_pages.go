@@ -18,6 +18,7 @@ type Lettering struct {
 	lacking map[int]bool
 
 	PrintsMore bool // the file has a layer that is on paper, and not on the screen
+	TooLarge   bool // to be parsed, so that no page is known to lack anything
 }
 
 // Has reports that of a page which is known to draw more than text.
@@ -58,6 +59,7 @@ func (x *examiner) pdfLettering(f File, first, last int) {
 		for page := first; page <= last; page++ {
 			x.noteLettering(page)
 		}
+		x.lettered.TooLarge = true
 		return
 	}
 	if followPDF(f) != "" {

@@ -66,7 +66,8 @@ func (s survey) account(page int) (account, error) {
 	lettering := s.lettering()
 	mayBeTicked := offersLevels.MatchString(text) && (g.shapes || strings.ContainsAny(text, "√✓✔"))
 	a.outlines = a.outlines || mayBeTicked || lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1)
-	a.undrawn = a.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore
+	mayHaveFailed := lettering.TooLarge && text == "" && g.pictures == 0 && !g.shapes
+	a.undrawn = a.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore || mayHaveFailed
 	return a, nil
 }
 
