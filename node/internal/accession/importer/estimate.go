@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
 )
 
@@ -17,6 +18,7 @@ const (
 	assumedBytesPerSecond = 30 << 20 // through inspection and registration
 	fileCostBytes         = 64 << 10 // a file takes as long as so many bytes more
 	ocrSecondsPerPage     = 0.3      // on one core, for the head of a page
+	ppocrSecondsPerPage   = 1.0      // dengbei-ocr reads all of the head, and Tesseract only what looks like a mark
 	readsOfEachFile       = 2        // for its digests, and for its copy
 )
 
@@ -86,7 +88,11 @@ func (s *Service) secondsLeft(p progress, left *nodepb.ImportCount) (_ int64, me
 		seconds = max(seconds, readsOfEachFile*work/p.Outcome.ReadRate)
 	}
 	if s.c.Node.Viewer.Tesseract != "" { // it reads the first two pages of an item
-		seconds += float64(min(2*left.GetItems(), max(left.GetFiles(), left.GetItems()))) * ocrSecondsPerPage / float64(runtime.GOMAXPROCS(0))
+		perPage := ocrSecondsPerPage
+		if render.EngineOf(s.c.Node.Viewer.Tesseract) == render.PPOCREngine {
+			perPage = ppocrSecondsPerPage
+		}
+		seconds += float64(min(2*left.GetItems(), max(left.GetFiles(), left.GetItems()))) * perPage / float64(runtime.GOMAXPROCS(0))
 	}
 	if measured = p.meter.work > 0 && p.meter.took > 0; measured {
 		seconds = work / p.meter.work * p.meter.took.Seconds()
