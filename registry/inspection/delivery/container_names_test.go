@@ -84,6 +84,22 @@ func TestANameThatMayBeGarbledIsReported(t *testing.T) {
 	}
 }
 
+// 替換 in Big5 is 蠢传 in GBK, and 丁磊 in GBK is ordinary text in Big5.
+func TestANameWithTwoOrdinaryReadingsNeedsOthersToVouchForIt(t *testing.T) {
+	for name, tt := range map[string]struct {
+		names []string
+		want  string
+	}{
+		"alone":              {[]string{big5(t, "替換.txt")}, "container_guessed"},
+		"among both":         {[]string{gbk("丁磊.txt"), big5(t, "會議紀錄.txt"), gbk("会议纪要.txt"), gbk("工作总结.txt")}, "container_guessed"},
+		"among its own kind": {[]string{gbk("丁磊.txt"), gbk("会议纪要.txt")}, ""},
+	} {
+		if d := read(t, map[string]string{"x.zip": containersOf(t, tt.names...)["x.zip"]}, Options{}); codes(d) != tt.want {
+			t.Errorf("%s: faults = %q; want %q", name, codes(d), tt.want)
+		}
+	}
+}
+
 func TestEarlierRecordsKeepTheirGarbledNames(t *testing.T) {
 	inZip, inOthers := []string{"会议.txt", "宸ヤ綔鎬荤粨.txt", "目录.txt", "穦某.txt"}, []string{"Ŀ¼.txt", "会议.txt", "工作总结.txt", "穦某.txt"}
 

@@ -30,6 +30,8 @@ type Name struct {
 	Text     string       // the bytes as they are if no encoding reads them
 	Encoding NameEncoding // "" for ASCII, and if no encoding reads them
 	Doubtful bool         // another encoding may be the right one
+	// Ambiguous says that the other code page gives ordinary text too, so that only the names around it can vouch for this reading.
+	Ambiguous bool
 
 	cost int
 }
@@ -68,6 +70,7 @@ func ReadName(raw string, usual NameEncoding) Name {
 
 	best := slices.MinFunc(all, func(a, b Name) int { return a.score(usual) - b.score(usual) })
 	best.Doubtful = best.isDoubtful(all, usual)
+	best.Ambiguous = slices.ContainsFunc(all, best.isRivalledBy)
 	return best
 }
 
@@ -108,13 +111,7 @@ func (n Name) isDoubtful(all []Name, usual NameEncoding) bool {
 		return false
 	}
 
-	characters := 0
-	for _, c := range n.Text {
-		if c >= utf8.RuneSelf {
-			characters++
-		}
-	}
-	if n.cost > costUncommon*characters {
+	if n.cost > costUncommon*n.characters() {
 		return true
 	}
 
@@ -122,6 +119,22 @@ func (n Name) isDoubtful(all []Name, usual NameEncoding) bool {
 		isOtherPage := rival.Encoding != n.Encoding && rival.Encoding != UTF8
 		return isOtherPage && rival.score(usual) < n.score(usual)+safeLead
 	})
+}
+
+// isRivalledBy reports a reading in the other code page that is ordinary text, and hardly more surprising.
+func (n Name) isRivalledBy(rival Name) bool {
+	arePages := n.Encoding != UTF8 && rival.Encoding != UTF8 && rival.Encoding != n.Encoding
+	return arePages && rival.cost <= costCommon*rival.characters() && rival.cost <= n.cost+safeLead
+}
+
+// characters counts those beyond ASCII.
+func (n Name) characters() (count int) {
+	for _, c := range n.Text {
+		if c >= utf8.RuneSelf {
+			count++
+		}
+	}
+	return count
 }
 
 func costInPage(text string, page NameEncoding) (cost int) {

@@ -18,13 +18,13 @@ type Path struct {
 }
 
 // DecodePath is for an archive that does not say how its names are encoded, such as TAR. Most are made with UTF-8.
-func DecodePath(name string) Path { return decodePath(name, codepage.UTF8) }
+func DecodePath(name string) Path { return decodePath(name, codepage.UTF8, nil) }
 
-func decodePath(name string, usual codepage.NameEncoding) (p Path) {
+func decodePath(name string, usual codepage.NameEncoding, around census) (p Path) {
 	parts := strings.Split(name, "/") // unlike a backslash, a slash is never half of a character
 	for i, part := range parts {
 		read := codepage.ReadName(part, usual)
-		if parts[i] = read.Text; read.Doubtful {
+		if parts[i] = read.Text; read.Doubtful || read.Ambiguous && !around.vouchesFor(read.Encoding) {
 			p.Guessed = read.Encoding
 		}
 	}
@@ -35,41 +35,53 @@ func decodePath(name string, usual codepage.NameEncoding) (p Path) {
 
 // ZipPaths returns the path of each entry of a ZIP file. Programs that add to one leave the other entries as they are, so encodings mix.
 func ZipPaths(files []*zip.File) []Path {
-	usual := usualEncoding(files)
+	around := censusOf(files)
+	usual := around.usual()
 
 	paths := make([]Path, len(files))
 	for i, f := range files {
 		if name, isStated := statedName(f); isStated {
 			paths[i].Text = withSlashes(name)
 		} else {
-			paths[i] = decodePath(f.Name, usual)
+			paths[i] = decodePath(f.Name, usual, around)
 		}
 	}
 	return paths
 }
 
-// usualEncoding returns the encoding of more than half of the names that leave no doubt, or "".
-func usualEncoding(files []*zip.File) codepage.NameEncoding {
-	votes, all := map[codepage.NameEncoding]int{}, 0
+// census counts the names of an archive that leave no doubt about their encoding.
+type census map[codepage.NameEncoding]int
+
+func censusOf(files []*zip.File) census {
+	c := census{}
 	for _, f := range files {
 		if _, isStated := statedName(f); isStated {
 			continue
 		}
 
 		for part := range strings.SplitSeq(f.Name, "/") {
-			if read := codepage.ReadName(part, ""); read.Encoding != "" && !read.Doubtful {
-				votes[read.Encoding]++
-				all++
+			if read := codepage.ReadName(part, ""); read.Encoding != "" && !read.Doubtful && !read.Ambiguous {
+				c[read.Encoding]++
 			}
 		}
 	}
+	return c
+}
 
-	for encoding, n := range votes {
+// usual returns the encoding of more than half of the names, or "".
+func (c census) usual() codepage.NameEncoding {
+	all := c[codepage.UTF8] + c[codepage.GBK] + c[codepage.Big5]
+	for encoding, n := range c {
 		if 2*n > all {
 			return encoding
 		}
 	}
 	return ""
+}
+
+// vouchesFor reports whether a code page is the only one that the archive is known to use.
+func (c census) vouchesFor(page codepage.NameEncoding) bool {
+	return c[page] > 0 && c[page] == c[codepage.GBK]+c[codepage.Big5]
 }
 
 // statedName returns the name of an entry that says it is UTF-8, and is.
