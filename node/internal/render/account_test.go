@@ -19,17 +19,49 @@ var outline = "0 0 m " + strings.Repeat("3 5 8 10 13 1 c 8 -5 3 -10 0 -6 c ", 12
 var garbled = strings.Replace(withResources("", strings.Repeat(" ", 19)+"no Flate", ""),
 	"<</Length 27>>\nstream\n"+strings.Repeat(" ", 19), "<</Length 8/Filter/FlateDecode >>\nstream\n", 1)
 
+// largePadding makes a PDF larger than the inspection parses.
+var largePadding = strings.Repeat(" ", 32<<20)
+
+var printOnlyLayer = withCatalogue("/OCProperties<</OCGs[<</Type/OCG/Usage<</View<</ViewState/OFF>>/Print<</PrintState/ON>>>>>>]/D<<>>>>", "", "", "")
+
 func TestAPageThatCannotBeDrawnIsNotConverted(t *testing.T) {
 	r := open(t, Config{Timeout: 5 * time.Minute})
-	if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(garbled), int64(len(garbled))); !errors.Is(err, ErrDamaged) {
-		t.Errorf("Measure = %v; want the file called damaged", err)
+	const text = "BT /F 16 Tf 72 400 Td <901A77E5> Tj ET "
+	for name, content := range map[string]string{"small": garbled, "large": string(structuretest.DrawnPDF(text+"/I Do", largePadding))} {
+		if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(content), int64(len(content))); !errors.Is(err, ErrDamaged) {
+			t.Errorf("Measure of the %s file = %v; want it called damaged", name, err)
+		}
+	}
+}
+
+func TestOnlyTheScansOfAPDFThatIsNotParsedCanBeRead(t *testing.T) {
+	r := open(t, Config{Timeout: 5 * time.Minute, MemoryBytes: 512 << 20})
+	padded := func(pdf string) string {
+		return strings.Replace(pdf, "\n1 0 obj", "\n"+strings.Repeat(largePadding, 4)+"\n1 0 obj", 1)
+	}
+
+	text := padded(squarePDF("", "", pdfLines(20, 500, "通知")))
+	if got, err := r.Extract(t.Context(), "a.pdf", strings.NewReader(text), int64(len(text)), nil, Part{}); err != nil || got.Unread != 1 {
+		t.Errorf("a page of text has %d unread pages, %v; want 1", got.Unread, err)
+	}
+	if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(text), int64(len(text))); !errors.Is(err, ErrLimit) {
+		t.Errorf("Measure of a page of text = %v; want the limit named", err)
+	}
+
+	scan := padded(squarePDF(asJPEG(t, image.NewRGBA(image.Rect(0, 0, 64, 64))), "", "/S Do"))
+	if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(scan), int64(len(scan))); err != nil {
+		t.Errorf("Measure of a scan: %v", err)
 	}
 }
 
 // withResources returns a sound PDF of one page. Its object 5 is a stream with these entries, which draws an outline.
 func withResources(resources, content, entries string) string {
+	return withCatalogue("", resources, content, entries)
+}
+
+func withCatalogue(catalogue, resources, content, entries string) string {
 	objects := []string{
-		"<</Type/Catalog/Pages 2 0 R>>", "<</Type/Pages/Count 1/Kids[3 0 R]>>",
+		"<</Type/Catalog/Pages 2 0 R" + catalogue + ">>", "<</Type/Pages/Count 1/Kids[3 0 R]>>",
 		"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R/Resources<<" + resources + ">>>>",
 		fmt.Sprintf("<</Length %d>>\nstream\n%s\nendstream", len(content), content),
 		fmt.Sprintf("<<%s/BBox[0 0 99 99]/Resources<<>>/Length %d>>\nstream\n%s\nendstream", entries, len(outline), outline),
@@ -68,14 +100,16 @@ func TestViewerAndIndexShareTheAccountOfAPage(t *testing.T) {
 		"soft mask.pdf":     {withResources("/ExtGState<</G<</SMask<</S/Alpha/G 5 0 R>>>>>>", "/G gs 0 0 99 99 re f", "/Subtype/Form/Group<</S/Transparency>>"), 1, 1, false},
 		"type 3.pdf": {withResources("/Font<</T<</Type/Font/Subtype/Type3/FontBBox[0 0 99 99]/FontMatrix[.01 0 0 .01 0 0]/FirstChar 65/LastChar 65/Widths[99]"+
 			"/Encoding<</Differences[65/A]>>/CharProcs<</A 5 0 R>>>>>>", "BT /T 16 Tf (AA) Tj ET", ""), 1, 1, false},
-		"choice.pdf":             {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), 1, 1, false},
-		"garbled content.pdf":    {garbled, 1, 1, true},
-		"too large to parse.pdf": {string(structuretest.DrawnPDF("", strings.Repeat(" ", 32<<20)+text)), 2, 2, true},
-		"large blocks.pdf":       {string(structuretest.DrawnPDF(text + blocks.String())), 1, 1, false},
-		"lost picture.pdf":       {string(structuretest.DrawnPDF("/I Do")), 1, 1, true},
-		"printed stamp.pdf":      {squarePDF("", "/Annots[<</Subtype/Watermark/F 36/Rect[0 0 99 99]/AP<</N 5 0 R>>>>]", body), 1, 1, true},
-		"text.ofd":               {string(structuretest.TextOFD("通知")), 0, 0, false},
-		"one outline.ofd":        {string(structuretest.DrawnOFD(ofdPath, strings.Repeat("通知", 60))), 1, 1, false},
+		"choice.pdf":              {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), 1, 1, false},
+		"garbled content.pdf":     {garbled, 1, 1, true},
+		"large and sound.pdf":     {string(structuretest.DrawnPDF("", largePadding+text)), 0, 0, false},
+		"large, lost picture.pdf": {string(structuretest.DrawnPDF("/I Do", largePadding+text)), 1, 1, true},
+		"print-only layer.pdf":    {printOnlyLayer, 1, 1, true},
+		"large blocks.pdf":        {string(structuretest.DrawnPDF(text + blocks.String())), 1, 1, false},
+		"lost picture.pdf":        {string(structuretest.DrawnPDF("/I Do")), 1, 1, true},
+		"printed stamp.pdf":       {squarePDF("", "/Annots[<</Subtype/Stamp/F 4/Rect[0 0 9 9]/AP<</N 5 0 R>>>><</Subtype/Watermark/F 36/Rect[0 0 99 99]/AP<</N 5 0 R>>>>]", body), 1, 1, true},
+		"text.ofd":                {string(structuretest.TextOFD("通知")), 0, 0, false},
+		"one outline.ofd":         {string(structuretest.DrawnOFD(ofdPath, strings.Repeat("通知", 60))), 1, 1, false},
 	} {
 		got, err := r.Extract(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)), nil, Part{})
 		if err != nil || got.Scanned != tt.scanned || got.Unread != tt.unread {

@@ -144,6 +144,36 @@ func TestOCRReadsThePagesInWhichTheInspectionSeesLettering(t *testing.T) {
 	}
 }
 
+func TestTesseractLeavesAChoiceOfLevelsToAnOfficer(t *testing.T) {
+	r := openWithOCR(t)
+	scanOf := func(text string) string {
+		p := blankSample(sampleFonts(t), 1, color.White)
+		p.print(text, 72, 60, 0, 16, 0, blackInk, 0)
+		return asJPEG(t, p.img)
+	}
+
+	for name, tt := range map[string]struct {
+		content string
+		isRead  bool
+	}{
+		"levels.jpg":   {scanOf("密级：□秘密　■机密　□绝密"), false},
+		"or open.jpg":  {scanOf("密级：□公开　■秘密"), false},
+		"tick.pdf":     {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), false},
+		"sentence.jpg": {scanOf("国家秘密不得公开，请遵照执行。"), true},
+	} {
+		heads, err := r.ReadHeads(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)), HeadQuery{})
+		if err != nil || len(heads.Heads) != 1 || (heads.Heads[0].Failure == "") != tt.isRead {
+			t.Errorf("the head of %s: %+v, %v; want read: %t", name, heads, err, tt.isRead)
+		}
+
+		scans := recognised(t, r, name, []byte(tt.content))
+		text, err := r.Extract(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)), scans, Part{})
+		if err != nil || (text.Unread == 0) != tt.isRead {
+			t.Errorf("the text of %s: %+v, %v; want read: %t", name, text, err, tt.isRead)
+		}
+	}
+}
+
 func TestWhatOCRCannotSeeDoesNotCountAsRead(t *testing.T) {
 	r := openWithOCR(t)
 	const heic = "\x00\x00\x00\x18ftypheic\x00\x00\x00\x00mif1heic"

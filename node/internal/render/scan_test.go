@@ -66,7 +66,7 @@ func TestExtractOfPDFWithoutOCR(t *testing.T) {
 		{"lost page.pdf", strings.Replace(squarePDF("", "", text, text), "9 0 R", "99 0 R", 1), "副本", true},
 		{"attached.pdf", strings.Replace(squarePDF("附表", "", text), "/Catalog", "/Catalog/Names<</EmbeddedFiles<</Names[(a)<</F(a.txt)/EF<</F 4 0 R>>>>]>>>>", 1),
 			"a.txt\n附表", false},
-		{"note.pdf", squarePDF("", "/Annots[<</Subtype/FreeText/Rect[0 0 99 99]/Contents<FEFF540C610F>>>]", text), "同意", true},
+		{"note.pdf", squarePDF("", "/Annots[<</Subtype/FreeText/Rect[0 0 99 99]/Contents<FEFF540C610F>>>]", text), "同意", false},
 		{"page numbers.pdf", squarePDF("", "", pdfLines(20, 500, "任命诸葛", "第十二页"), pdfLines(20, 500, "000124", "长风为科长")), "诸葛\n长风", false},
 		{"page break.pdf", squarePDF("", "", pdfLines(20, 500, "示例县公报", "身份证号33010219", "— 1 —"),
 			pdfLines(20, 500, "示例县公报", "6501010017，任命欧阳", "第 2 页 共 3 页"), pdfLines(20, 500, "3", "明为科长")),

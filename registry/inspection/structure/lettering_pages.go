@@ -18,7 +18,7 @@ type Lettering struct {
 	lacking map[int]bool
 
 	PrintsMore bool // the file has a layer that is on paper, and not on the screen
-	TooLarge   bool // to be parsed, so that no page is known to lack anything
+	Unparsed   bool // the file is too large, too slow or too damaged, so that any page may lack anything
 }
 
 // Has reports that of a page which is known to draw more than text.
@@ -31,13 +31,13 @@ func (l Lettering) IsOn(page int) bool { return l.pages[page] }
 func (l Lettering) Lacks(page int) bool { return l.lacking[page] }
 
 // LetteringOf looks at the pages from first to last, counted from 1, as [Examine] does. So OCR can read each page for which the inspection
-// would ask for it. A file that is too large, too slow or too damaged has lettering everywhere.
-func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering) {
+// would ask for it. A PDF is held in memory about twice, and is not parsed if it has more than maxBytes.
+func LetteringOf(ctx context.Context, f File, first, last int, maxBytes int64) (found Lettering) {
 	ctx, cancel := context.WithTimeout(ctx, PatienceFor(f.Size))
 	defer cancel()
 	defer func() {
 		if recover() != nil || ctx.Err() != nil {
-			found = Lettering{pages: map[int]bool{0: true}}
+			found = Lettering{Unparsed: true}
 		}
 	}()
 
@@ -49,33 +49,30 @@ func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering)
 	if unpack.KindOf(f.Content, f.Size) == unpack.Zip {
 		x.ofdLettering(f, first, last)
 	} else if pdfStart(head[:n]) >= 0 {
-		x.pdfLettering(openPDF(f, head[:n]).File, first, last)
+		x.pdfLettering(openPDF(f, head[:n]).File, first, last, maxBytes)
 	}
 	return x.lettered
 }
 
-func (x *examiner) pdfLettering(f File, first, last int) {
-	if f.Size > maxPDFBytes { // a sound file, of whose fonts nothing is known
-		for page := first; page <= last; page++ {
-			x.noteLettering(page)
-		}
-		x.lettered.TooLarge = true
+func (x *examiner) pdfLettering(f File, first, last int, maxBytes int64) {
+	if f.Size > maxBytes {
+		x.lettered.Unparsed = true
 		return
 	}
-	if followPDF(f) != "" {
-		x.noteLettering(0)
-		return
-	}
-	doc, err := readPDF(x.ctx, f, pdfConfiguration())
+
+	conf := pdfConfiguration()
+	conf.Limits.MaxStreamBytes = maxBytes
+	doc, err := readPDF(x.ctx, f, conf)
 	if err != nil || !canUnpack(doc) {
-		x.noteLettering(0)
+		x.lettered.Unparsed = true
 		return
 	}
 
 	pages, _ := pagesOf(doc)
-	if last = min(last, len(pages)); first <= last {
-		x.pdfText(doc, pages[first-1:last], first)
+	if found := min(last, len(pages)); first <= found {
+		x.pdfText(doc, pages[first-1:found], first)
 	}
+	x.lettered.Unparsed = len(pages) < last // the viewer has found pages that the library has not
 	x.lettered.PrintsMore = hasPrintOnlyLayer(doc)
 }
 
@@ -100,7 +97,7 @@ func hasPrintOnlyLayer(doc *model.Context) bool {
 func (x *examiner) ofdLettering(f File, first, last int) {
 	z, err := unpack.OpenZip(f.Content, f.Size)
 	if err != nil {
-		x.noteLettering(0)
+		x.lettered.Unparsed = true
 		return
 	}
 	o, _ := openOFD(x.ctx, parts{unpack.NewParts(z)}, nil)

@@ -57,10 +57,10 @@ func TestWhichShapesMayBeCharacters(t *testing.T) {
 		if r := Examine(t.Context(), f, func(string) {}); r.MayHaveScans != tt.lettered || r.AllText == tt.lettered {
 			t.Errorf("%s: Examine = %+v; want lettering: %t", name, r, tt.lettered)
 		}
-		if pages := LetteringOf(t.Context(), f, 1, 2); pages.Has(1) || pages.Has(2) != tt.lettered {
+		if pages := LetteringOf(t.Context(), f, 1, 2, maxPDFBytes); pages.Has(1) || pages.Has(2) != tt.lettered {
 			t.Errorf("%s: LetteringOf = %v; want it on page 2: %t", name, pages, tt.lettered)
 		}
-		if pages := LetteringOf(t.Context(), f, 2, 9); pages.Has(2) != tt.lettered {
+		if pages := LetteringOf(t.Context(), f, 2, 9, maxPDFBytes); pages.Has(2) != tt.lettered {
 			t.Errorf("%s: LetteringOf from page 2 = %v; want it there: %t", name, pages, tt.lettered)
 		}
 	}

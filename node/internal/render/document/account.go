@@ -18,14 +18,15 @@ type account struct {
 	text     string
 	pictures float64 // the share of the page that they cover
 	outlines bool    // shapes or glyphs that may be characters, and give no text
-	undrawn  bool    // it has something that is known not to be drawn
+	undrawn  bool    // it has something that is not drawn, or nothing can tell
+	choice   bool    // its text offers secrecy levels, and a tick may be drawn at one
 }
 
 // fullPage is the share of a page that its scan covers at least.
 const fullPage = 0.9
 
 // needsOCR reports whether the page may say more than its text.
-func (a account) needsOCR() bool { return a.pictures > 0 || a.outlines || a.undrawn }
+func (a account) needsOCR() bool { return a.pictures > 0 || a.outlines || a.undrawn || a.choice }
 
 // isTranscribed reports a scan that has its text already, as a double-layer PDF does. That text may still lack a stamp.
 func (a account) isTranscribed() bool {
@@ -46,7 +47,7 @@ func (e *Engine) survey(f File, doc document, first, end int) survey {
 	return survey{doc, sync.OnceValue(func() structure.Lettering {
 		ctx, cancel := context.WithTimeout(context.Background(), e.cfg.Timeout/2)
 		defer cancel()
-		return structure.LetteringOf(ctx, structure.File{Content: f.Content, Size: f.Content.Size()}, first+1, end)
+		return structure.LetteringOf(ctx, structure.File{Content: f.Content, Size: f.Content.Size()}, first+1, min(end, doc.pages()), e.maxParsedBytes())
 	})}
 }
 
@@ -58,21 +59,32 @@ func (s survey) account(page int) (account, error) {
 		return account{text: text}, err
 	}
 
-	a := account{text: text, pictures: g.pictures, undrawn: g.undrawn, outlines: g.stamped || hasUnknownGlyphs(text)}
-	if g.pictures >= fullPage { // a file of scans is large, and slow to parse
-		return a, nil
-	}
-
 	lettering := s.lettering()
-	mayBeTicked := offersLevels.MatchString(text) && (g.shapes || strings.ContainsAny(text, "√✓✔"))
-	a.outlines = a.outlines || mayBeTicked || lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1)
-	mayHaveFailed := lettering.TooLarge && text == "" && g.pictures == 0 && !g.shapes
-	a.undrawn = a.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore || mayHaveFailed
-	return a, nil
+	mayLack := lettering.Unparsed && g.pictures < fullPage // a scan is checked when it is drawn
+	return account{
+		text:     text,
+		pictures: g.pictures,
+		outlines: g.stamped || hasUnknownGlyphs(text) || lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1),
+		undrawn:  g.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore || mayLack,
+		choice:   levelChoice.MatchString(text) && (g.shapes || strings.ContainsAny(text, "√✓✔")),
+	}, nil
 }
 
-// offersLevels matches a choice of secrecy levels. A tick that is drawn at one of them is not in the text.
-var offersLevels = regexp.MustCompile(`[绝机秘絕機]密[^密\n。，、]{0,8}[绝机秘絕機]密`)
+// maxParsedBytes bounds a PDF for the library, which holds it about twice. PDFium may take the other half of the worker's memory.
+func (e *Engine) maxParsedBytes() int64 { return max(maxWholeBytes, e.cfg.MemoryBytes/4) }
+
+// levelChoice matches two secrecy levels in a row, or one beside an open level. OCR reads a box as any character, with stray marks around it.
+var levelChoice = func() *regexp.Regexp {
+	const level, open = `[绝机秘絕機] ?密`, `(公 ?开|内 ?部|非 ?密|普 ?通)`
+	const stray = `[^\p{Han}\n。，、]{0,8}`
+	const box = stray + `[^\n。，、不的]?` + stray
+	return regexp.MustCompile(level + `[^密\n。，、]{0,12}` + level + `|` + level + box + open + `|` + open + box + level)
+}()
+
+// hidesTick reports a page with a choice of levels that Tesseract has read. It cannot tell a ticked box from an empty one.
+func (a account) hidesTick(engine string, read ...string) bool {
+	return engine != PPOCREngine && (a.choice || slices.ContainsFunc(read, levelChoice.MatchString))
+}
 
 // drawForViewer is [drawPage] for a person. Only a page that comes out blank is worth the time to look for what the file lacks.
 func (e *Engine) drawForViewer(f File, doc document, page, pixels int, notes *Notes) (*image.RGBA, error) {

@@ -50,7 +50,7 @@ func (x *extractor) scan(doc document, page int, shown account) (s Scan, err err
 	} else if s.Engine == "" {
 		x.result.ByTesseract++
 	}
-	if !s.Legible {
+	if !s.Legible || shown.hidesTick(s.Engine, slices.Concat(s.Lines, s.Variants)...) {
 		x.result.Unread++
 	}
 	return s, err

@@ -2,7 +2,10 @@ package document
 
 import "errors"
 
-var errUndrawn = errors.New("something on the page cannot be drawn")
+var (
+	errUndrawn = errors.New("something on the page cannot be drawn")
+	errChoice  = errors.New("the page offers secrecy levels, and Tesseract cannot tell which is ticked")
+)
 
 // HeadQuery says which pages of a file are searched for a secrecy mark. The zero value means the first two.
 type HeadQuery struct {
@@ -82,8 +85,12 @@ func (e *Engine) searchPage(pages survey, page int) (_ string, scanned bool, err
 
 	var notes Notes
 	text, err := e.readHead(pages.document, page, &notes)
-	if err == nil && (shown.undrawn || notes.lacksSomething()) {
+	switch {
+	case err != nil:
+	case shown.undrawn || notes.lacksSomething():
 		err = errUndrawn
+	case shown.hidesTick(EngineOf(e.cfg.OCR), text):
+		err = errChoice
 	}
 	return text, true, err
 }

@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/render/textdiff"
 	"dengbei/registry/certificatepdf"
 	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/structure"
 )
 
 const (
@@ -105,8 +106,8 @@ func (e *Engine) Measure(f File) (m Measure, err error) {
 	e.cfg.Step(e.cfg.Timeout)
 	lettering := e.survey(f, doc, 0, m.Pages).lettering()
 	for page := range m.Pages {
-		if lettering.Lacks(page + 1) { // it would be blank in the result too, and so compare as equal
-			return m, fmt.Errorf("page %d cannot be drawn", page+1)
+		if err := e.checkWhole(pdf, page, lettering); err != nil {
+			return m, err
 		}
 		e.cfg.Step(e.cfg.Timeout)
 		m.Garbled = !pdf.legible(page) || m.Garbled
@@ -138,6 +139,25 @@ func (e *Engine) Measure(f File) (m Measure, err error) {
 		count(printed.Text)
 	}
 	return m, nil
+}
+
+// checkWhole fails for a page that may lack something. That would be missing from the result too, and so compare as equal.
+func (e *Engine) checkWhole(pdf *pdfDocument, page int, lettering structure.Lettering) error {
+	if lettering.Lacks(page + 1) {
+		return fmt.Errorf("page %d cannot be drawn", page+1)
+	}
+	if !lettering.Unparsed {
+		return nil
+	}
+
+	g, err := graphicsOf(pdf, page)
+	switch {
+	case err != nil, g.pictures >= fullPage:
+		return err
+	case pdf.content.Size() > e.maxParsedBytes():
+		return fmt.Errorf("%w: page %d is no scan, and the file has more than %d MiB", ErrLimit, page+1, e.maxParsedBytes()>>20)
+	}
+	return fmt.Errorf("the content of page %d cannot be checked", page+1)
 }
 
 // missingGlyphs asks the fonts, because LibreOffice gives the box that it prints for a missing glyph the right text.

@@ -81,7 +81,7 @@ func (d *pdfDocument) addAnnotations(g *pageGraphics, page int) {
 		return
 	}
 
-	for i := 0; i < annotations.Count && !g.stamped; i++ {
+	for i := range annotations.Count {
 		a, err := pdf.FPDFPage_GetAnnot(&requests.FPDFPage_GetAnnot{Page: d.page(page), Index: i})
 		if err != nil {
 			continue // a deleted annotation leaves a null
@@ -90,6 +90,6 @@ func (d *pdfDocument) addAnnotations(g *pageGraphics, page int) {
 		g.undrawn = g.undrawn || d.showsOnlyInPrint(a.Annotation)
 		_, _ = pdf.FPDFPage_CloseAnnot(&requests.FPDFPage_CloseAnnot{Annotation: a.Annotation}) // it was only read
 		g.shapes = true
-		g.stamped = err != nil || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_STAMP || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_WIDGET
+		g.stamped = g.stamped || err != nil || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_STAMP || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_WIDGET
 	}
 }

@@ -42,8 +42,7 @@ func (d *pdfDocument) legible(page int) bool {
 
 // fontUpdate returns what restates fonts, or nil. A file that the library cannot read stays as it is, and its pages show what that costs.
 func (d *pdfDocument) fontUpdate(c pdffonts.Changes) []byte {
-	// The library holds the file about twice, and PDFium may take the other half of the worker's memory.
-	if d.content.Size() > max(maxWholeBytes, d.engine.cfg.MemoryBytes/4) {
+	if d.content.Size() > d.engine.maxParsedBytes() {
 		return nil
 	}
 	d.engine.cfg.Step(d.engine.cfg.Timeout)
