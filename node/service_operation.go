@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/metrics"
+	"dengbei/node/internal/admin/profiling"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/host/programs"
@@ -110,6 +111,14 @@ func (s operationService) Metrics(ctx context.Context, _ *nodepb.MetricsRequest)
 		LowerCentres: s.n.services.LowerCentres.Rows(time.Now()),
 	})
 	return &nodepb.MetricsReply{Text: text}, err
+}
+
+// Profile implements [nodepb.OperationServer].
+func (s operationService) Profile(ctx context.Context, req *nodepb.ProfileRequest) (*nodepb.ProfileReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
+		return nil, err
+	}
+	return profiling.Take(ctx, time.Duration(req.GetSeconds())*time.Second)
 }
 
 // serveMetrics answers Prometheus, which shows an API token.

@@ -100,7 +100,7 @@ func (d *doors) alarms(t *testing.T) {
 	}
 	auditor.form(t, "alarms", "ids="+ids["logbook"]).want(t, http.StatusSeeOther)
 	auditor.form(t, "alarms", "ids="+ids["logbook"]).want(t, http.StatusNotFound)
-	for _, method := range []string{"Operation/Alarms", "Operation/Settings", "Operation/Metrics"} {
+	for _, method := range []string{"Operation/Alarms", "Operation/Settings", "Operation/Metrics", "Operation/Profile"} {
 		if _, err := d.people[identity.Centre].call(t, method, harmless(method)); !strings.Contains(fmt.Sprint(err), "belongs to centre") {
 			t.Errorf("%s by another centre: %v", method, err)
 		}
@@ -120,11 +120,11 @@ func (d *doors) doctor(t *testing.T) {
 		}
 	}
 	logs, err := filepath.Glob(d.Path("logs", d.home.Code+"*"))
-	must(t, err, d.CLI(t.Context(), nil, "node", "support", "--config", d.home.File, "-o", d.Path("support.zip"), "--log", logs[0]))
+	must(t, err, d.CLI(t.Context(), nil, "node", "support", "--config", d.home.File, "-o", d.Path("support.zip"), "--log", logs[0], "--profile", "1s"))
 	bundle, err := zip.OpenReader(d.Path("support.zip"))
 	must(t, err)
 	must(t, os.CopyFS(d.Path("logs", "support"), bundle), bundle.Close())
-	for name, want := range map[string]string{"doctor": "escrow", "settings": "hook", "metrics": "dengbei_quorum", "log": "node is up"} {
+	for name, want := range map[string]string{"doctor": "escrow", "settings": "hook", "metrics": "dengbei_quorum", "log": "node is up", "memory": "heap/objects"} {
 		if text := textOf(t, d.Path("logs", "support", name+".txt")); !strings.Contains(text, want) || strings.Contains(text, "hook-token") {
 			t.Errorf("%s has no %q, or the webhook:\n%s", name, want, text)
 		}

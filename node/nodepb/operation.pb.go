@@ -1164,6 +1164,110 @@ func (x *MetricsReply) GetText() string {
 	return ""
 }
 
+type ProfileRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seconds       uint32                 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"` // for which the CPU is sampled: 1 to 300
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProfileRequest) Reset() {
+	*x = ProfileRequest{}
+	mi := &file_node_nodepb_operation_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProfileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProfileRequest) ProtoMessage() {}
+
+func (x *ProfileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_operation_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProfileRequest.ProtoReflect.Descriptor instead.
+func (*ProfileRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ProfileRequest) GetSeconds() uint32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+type ProfileReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cpu           []byte                 `protobuf:"bytes,1,opt,name=cpu,proto3" json:"cpu,omitempty"`       // for `go tool pprof`
+	Heap          []byte                 `protobuf:"bytes,2,opt,name=heap,proto3" json:"heap,omitempty"`     // likewise
+	Memory        string                 `protobuf:"bytes,3,opt,name=memory,proto3" json:"memory,omitempty"` // the Go runtime's classes of memory, one a line, in bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProfileReply) Reset() {
+	*x = ProfileReply{}
+	mi := &file_node_nodepb_operation_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProfileReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProfileReply) ProtoMessage() {}
+
+func (x *ProfileReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_operation_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProfileReply.ProtoReflect.Descriptor instead.
+func (*ProfileReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ProfileReply) GetCpu() []byte {
+	if x != nil {
+		return x.Cpu
+	}
+	return nil
+}
+
+func (x *ProfileReply) GetHeap() []byte {
+	if x != nil {
+		return x.Heap
+	}
+	return nil
+}
+
+func (x *ProfileReply) GetMemory() string {
+	if x != nil {
+		return x.Memory
+	}
+	return ""
+}
+
 var File_node_nodepb_operation_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_operation_proto_rawDesc = "" +
@@ -1270,7 +1374,13 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x04line\x18\x04 \x01(\rR\x04line\"\x10\n" +
 	"\x0eMetricsRequest\"\"\n" +
 	"\fMetricsReply\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text2\xc4\x04\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\"*\n" +
+	"\x0eProfileRequest\x12\x18\n" +
+	"\aseconds\x18\x01 \x01(\rR\aseconds\"L\n" +
+	"\fProfileReply\x12\x10\n" +
+	"\x03cpu\x18\x01 \x01(\fR\x03cpu\x12\x12\n" +
+	"\x04heap\x18\x02 \x01(\fR\x04heap\x12\x16\n" +
+	"\x06memory\x18\x03 \x01(\tR\x06memory2\x9f\x05\n" +
 	"\tOperation\x12]\n" +
 	"\x06Alarms\x12\x1e.dengbei.node.v1.AlarmsRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x15\u0083\x1c\x0e\n" +
 	"\a\x06\a\t\x03\x04\x05\v\x12\x01\x02\x18\x01\x90\x02\x01\x12d\n" +
@@ -1284,7 +1394,10 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x04\x03\x04\x05\v\x12\x01\x02\x18\x01\x90\x02\x01\x12\\\n" +
 	"\aMetrics\x12\x1f.dengbei.node.v1.MetricsRequest\x1a\x1d.dengbei.node.v1.MetricsReply\"\x11\u0083\x1c\n" +
 	"\n" +
-	"\x03\x03\t\v\x12\x01\x02\x18\x01\x90\x02\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x03\x03\t\v\x12\x01\x02\x18\x01\x90\x02\x01\x12Y\n" +
+	"\aProfile\x12\x1f.dengbei.node.v1.ProfileRequest\x1a\x1d.dengbei.node.v1.ProfileReply\"\x0e\u0083\x1c\n" +
+	"\n" +
+	"\x02\x03\v\x12\x02\x06\t\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_operation_proto_rawDescOnce sync.Once
@@ -1298,7 +1411,7 @@ func file_node_nodepb_operation_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_operation_proto_rawDescData
 }
 
-var file_node_nodepb_operation_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_node_nodepb_operation_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_node_nodepb_operation_proto_goTypes = []any{
 	(*AlarmsRequest)(nil),      // 0: dengbei.node.v1.AlarmsRequest
 	(*AlarmsReply)(nil),        // 1: dengbei.node.v1.AlarmsReply
@@ -1317,26 +1430,28 @@ var file_node_nodepb_operation_proto_goTypes = []any{
 	(*Setting)(nil),            // 14: dengbei.node.v1.Setting
 	(*MetricsRequest)(nil),     // 15: dengbei.node.v1.MetricsRequest
 	(*MetricsReply)(nil),       // 16: dengbei.node.v1.MetricsReply
-	(*MessagePart)(nil),        // 17: dengbei.node.v1.MessagePart
-	(*CopyStanding)(nil),       // 18: dengbei.node.v1.CopyStanding
-	(*SeedingsReply)(nil),      // 19: dengbei.node.v1.SeedingsReply
-	(*Recoverability)(nil),     // 20: dengbei.node.v1.Recoverability
-	(*PlanShortfall)(nil),      // 21: dengbei.node.v1.PlanShortfall
+	(*ProfileRequest)(nil),     // 17: dengbei.node.v1.ProfileRequest
+	(*ProfileReply)(nil),       // 18: dengbei.node.v1.ProfileReply
+	(*MessagePart)(nil),        // 19: dengbei.node.v1.MessagePart
+	(*CopyStanding)(nil),       // 20: dengbei.node.v1.CopyStanding
+	(*SeedingsReply)(nil),      // 21: dengbei.node.v1.SeedingsReply
+	(*Recoverability)(nil),     // 22: dengbei.node.v1.Recoverability
+	(*PlanShortfall)(nil),      // 23: dengbei.node.v1.PlanShortfall
 }
 var file_node_nodepb_operation_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.AlarmsReply.alarms:type_name -> dengbei.node.v1.Alarm
 	3,  // 1: dengbei.node.v1.AlarmsReply.notifications:type_name -> dengbei.node.v1.Notification
-	17, // 2: dengbei.node.v1.Alarm.parts:type_name -> dengbei.node.v1.MessagePart
+	19, // 2: dengbei.node.v1.Alarm.parts:type_name -> dengbei.node.v1.MessagePart
 	9,  // 3: dengbei.node.v1.SafetyReply.repositories:type_name -> dengbei.node.v1.RepositorySafety
 	10, // 4: dengbei.node.v1.SafetyReply.days:type_name -> dengbei.node.v1.Day
 	11, // 5: dengbei.node.v1.SafetyReply.recovery:type_name -> dengbei.node.v1.RecoveryProgress
 	9,  // 6: dengbei.node.v1.SafetyReply.outlook:type_name -> dengbei.node.v1.RepositorySafety
-	18, // 7: dengbei.node.v1.SafetyReply.sets:type_name -> dengbei.node.v1.CopyStanding
+	20, // 7: dengbei.node.v1.SafetyReply.sets:type_name -> dengbei.node.v1.CopyStanding
 	8,  // 8: dengbei.node.v1.SafetyReply.holdings:type_name -> dengbei.node.v1.HoldingsTotal
-	19, // 9: dengbei.node.v1.SafetyReply.drives:type_name -> dengbei.node.v1.SeedingsReply
-	20, // 10: dengbei.node.v1.SafetyReply.recoverability:type_name -> dengbei.node.v1.Recoverability
-	18, // 11: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
-	21, // 12: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
+	21, // 9: dengbei.node.v1.SafetyReply.drives:type_name -> dengbei.node.v1.SeedingsReply
+	22, // 10: dengbei.node.v1.SafetyReply.recoverability:type_name -> dengbei.node.v1.Recoverability
+	20, // 11: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
+	23, // 12: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
 	14, // 13: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
 	0,  // 14: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
 	4,  // 15: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
@@ -1344,14 +1459,16 @@ var file_node_nodepb_operation_proto_depIdxs = []int32{
 	6,  // 17: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
 	12, // 18: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
 	15, // 19: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
-	1,  // 20: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 21: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 22: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
-	7,  // 23: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
-	13, // 24: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
-	16, // 25: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
-	20, // [20:26] is the sub-list for method output_type
-	14, // [14:20] is the sub-list for method input_type
+	17, // 20: dengbei.node.v1.Operation.Profile:input_type -> dengbei.node.v1.ProfileRequest
+	1,  // 21: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 22: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 23: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
+	7,  // 24: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
+	13, // 25: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
+	16, // 26: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
+	18, // 27: dengbei.node.v1.Operation.Profile:output_type -> dengbei.node.v1.ProfileReply
+	21, // [21:28] is the sub-list for method output_type
+	14, // [14:21] is the sub-list for method input_type
 	14, // [14:14] is the sub-list for extension type_name
 	14, // [14:14] is the sub-list for extension extendee
 	0,  // [0:14] is the sub-list for field type_name
@@ -1374,7 +1491,7 @@ func file_node_nodepb_operation_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_operation_proto_rawDesc), len(file_node_nodepb_operation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

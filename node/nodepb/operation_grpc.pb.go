@@ -27,6 +27,7 @@ const (
 	Operation_Safety_FullMethodName      = "/dengbei.node.v1.Operation/Safety"
 	Operation_Settings_FullMethodName    = "/dengbei.node.v1.Operation/Settings"
 	Operation_Metrics_FullMethodName     = "/dengbei.node.v1.Operation/Metrics"
+	Operation_Profile_FullMethodName     = "/dengbei.node.v1.Operation/Profile"
 )
 
 // OperationClient is the client API for Operation service.
@@ -47,6 +48,8 @@ type OperationClient interface {
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error)
 	// Metrics is what /metrics on the web port answers.
 	Metrics(ctx context.Context, in *MetricsRequest, opts ...grpc.CallOption) (*MetricsReply, error)
+	// Profile samples where the node spends its CPU time and its memory. The profiles name functions, and have no content of records.
+	Profile(ctx context.Context, in *ProfileRequest, opts ...grpc.CallOption) (*ProfileReply, error)
 }
 
 type operationClient struct {
@@ -117,6 +120,16 @@ func (c *operationClient) Metrics(ctx context.Context, in *MetricsRequest, opts 
 	return out, nil
 }
 
+func (c *operationClient) Profile(ctx context.Context, in *ProfileRequest, opts ...grpc.CallOption) (*ProfileReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProfileReply)
+	err := c.cc.Invoke(ctx, Operation_Profile_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OperationServer is the server API for Operation service.
 // All implementations must embed UnimplementedOperationServer
 // for forward compatibility.
@@ -135,6 +148,8 @@ type OperationServer interface {
 	Settings(context.Context, *SettingsRequest) (*SettingsReply, error)
 	// Metrics is what /metrics on the web port answers.
 	Metrics(context.Context, *MetricsRequest) (*MetricsReply, error)
+	// Profile samples where the node spends its CPU time and its memory. The profiles name functions, and have no content of records.
+	Profile(context.Context, *ProfileRequest) (*ProfileReply, error)
 	mustEmbedUnimplementedOperationServer()
 }
 
@@ -162,6 +177,9 @@ func (UnimplementedOperationServer) Settings(context.Context, *SettingsRequest) 
 }
 func (UnimplementedOperationServer) Metrics(context.Context, *MetricsRequest) (*MetricsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Metrics not implemented")
+}
+func (UnimplementedOperationServer) Profile(context.Context, *ProfileRequest) (*ProfileReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Profile not implemented")
 }
 func (UnimplementedOperationServer) mustEmbedUnimplementedOperationServer() {}
 func (UnimplementedOperationServer) testEmbeddedByValue()                   {}
@@ -292,6 +310,24 @@ func _Operation_Metrics_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Operation_Profile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProfileRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationServer).Profile(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operation_Profile_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationServer).Profile(ctx, req.(*ProfileRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Operation_ServiceDesc is the grpc.ServiceDesc for Operation service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -322,6 +358,10 @@ var Operation_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Metrics",
 			Handler:    _Operation_Metrics_Handler,
+		},
+		{
+			MethodName: "Profile",
+			Handler:    _Operation_Profile_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

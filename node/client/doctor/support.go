@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"runtime"
 	"strings"
@@ -20,8 +21,9 @@ import (
 )
 
 // Support writes a ZIP file for whoever helps: findings, settings, metrics, and the end of log, which is a node's JSON lines or nil.
+// If profile is not 0, the running node's CPU is sampled for that long, and its heap afterwards.
 // It is made of what is known to be harmless, rather than of everything less the secrets: no file of the data directory gets into it.
-func Support(ctx context.Context, w io.Writer, cfg config.Config, log io.Reader) error {
+func Support(ctx context.Context, w io.Writer, cfg config.Config, log io.Reader, profile time.Duration) error {
 	var findings, settings strings.Builder
 	fmt.Fprintln(&findings, "dengbei", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), "processors")
 	for _, f := range Examine(ctx, cfg) {
@@ -47,6 +49,13 @@ func Support(ctx context.Context, w io.Writer, cfg config.Config, log io.Reader)
 		}
 		files = append(files, [2]string{"log.txt", lines})
 	}
+	if profile != 0 {
+		profiles, err := takeProfiles(ctx, cfg, profile)
+		if err != nil {
+			return fmt.Errorf("--profile: %w", err)
+		}
+		files = append(files, profiles...)
+	}
 	z := zip.NewWriter(w)
 	for _, f := range files {
 		part, err := z.CreateHeader(&zip.FileHeader{Name: f[0], Method: zip.Deflate, Modified: time.Now()})
@@ -58,6 +67,17 @@ func Support(ctx context.Context, w io.Writer, cfg config.Config, log io.Reader)
 		}
 	}
 	return errors.Join(z.Close(), ctx.Err())
+}
+
+// takeProfiles returns the names and contents of their files.
+func takeProfiles(ctx context.Context, cfg config.Config, duration time.Duration) (files [][2]string, _ error) {
+	seconds := uint32(min(max(math.Ceil(duration.Seconds()), 0), math.MaxUint32))
+	err := askWithin(ctx, duration.Abs()+patience, cfg, home(cfg), func(ctx context.Context, c *rpc.Client) error {
+		r, err := c.Operation.Profile(ctx, &nodepb.ProfileRequest{Seconds: seconds})
+		files = [][2]string{{"cpu.pprof", string(r.GetCpu())}, {"heap.pprof", string(r.GetHeap())}, {"memory.txt", r.GetMemory()}}
+		return err
+	})
+	return files, err
 }
 
 // frame is where in the program a stack trace has been.

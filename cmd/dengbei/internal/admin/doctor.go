@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -89,11 +90,13 @@ Each finding is good, look (it works, and should not stay so), bad, or unknown (
 
 func nodeSupportCommand(a *cli.App) *cobra.Command {
 	var out, log string
+	var profile time.Duration
 	cmd := configured(&cobra.Command{
 		Use:   "support --config FILE -o FILE.zip",
 		Short: "write a support bundle, without secrets and without anything of records",
 		Long: `Write a ZIP file of plain texts for whoever helps you: the doctor's findings, the settings, the metrics, and with --log time, level and
-message of the log's last lines ("journalctl -u dengbei -o cat" prints it). It names this machine's paths and the centres' addresses. Nothing is sent.`,
+message of the log's last lines ("journalctl -u dengbei -o cat" prints it). It names this machine's paths and the centres' addresses. Nothing is sent.
+With --profile it also has profiles of the running node's CPU and heap, for "go tool pprof". The audit log records that they were taken.`,
 	}, func(ctx context.Context, c config.Config) error {
 		var lines io.Reader
 		switch {
@@ -109,12 +112,13 @@ message of the log's last lines ("journalctl -u dengbei -o cat" prints it). It n
 			defer f.Close()
 			lines = f
 		}
-		if err := cli.StreamFileDurable(out, 0o600, false, func(w io.Writer) error { return doctor.Support(ctx, w, c, lines) }); err != nil {
+		if err := cli.StreamFileDurable(out, 0o600, false, func(w io.Writer) error { return doctor.Support(ctx, w, c, lines, profile) }); err != nil {
 			return err
 		}
 		return a.Print(map[string]string{"file": out}, func(w io.Writer) { fmt.Fprintln(w, "written to", out) })
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE.zip` to write (required); none that is there is replaced")
 	cmd.Flags().StringVar(&log, "log", "", "`FILE` with the node's log; - for standard input")
+	cmd.Flags().DurationVar(&profile, "profile", 0, "profile the running node for this `DURATION`, at most 5m")
 	return cmd
 }
