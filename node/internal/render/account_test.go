@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"compress/zlib"
 	"errors"
 	"fmt"
 	"image"
@@ -22,7 +23,16 @@ var garbled = strings.Replace(withResources("", strings.Repeat(" ", 19)+"no Flat
 // largePadding makes a PDF larger than the inspection parses.
 var largePadding = strings.Repeat(" ", 32<<20)
 
-var printOnlyLayer = withCatalogue("/OCProperties<</OCGs[<</Type/OCG/Usage<</View<</ViewState/OFF>>/Print<</PrintState/ON>>>>>>]/D<<>>>>", "", "", "")
+// cutContent returns a PDF whose page has a form of which the compressed data end too early.
+func cutContent(content string) string {
+	var packed bytes.Buffer
+	w, _ := zlib.NewWriterLevel(&packed, zlib.NoCompression) // the level is valid
+	_, _ = w.Write([]byte(outline))                          // a buffer takes all
+	_ = w.Close()
+	return strings.Replace(withResources("/XObject<</F 5 0 R>>", content+"/F Do", "/Subtype/Form/Filter/FlateDecode"), outline, packed.String()[:len(outline)], 1)
+}
+
+var printOnlyLayer = withCatalogue("/OCProperties<</OCGs[<</Type/OCG/Usage<</View<</ViewState/OFF>>/Print<</PrintState/ON>>>>>>]/D<<>>>>", "", "0 0 9 9 re f", "")
 
 func TestAPageThatCannotBeDrawnIsNotConverted(t *testing.T) {
 	r := open(t, Config{Timeout: 5 * time.Minute})
@@ -34,23 +44,24 @@ func TestAPageThatCannotBeDrawnIsNotConverted(t *testing.T) {
 	}
 }
 
-func TestOnlyTheScansOfAPDFThatIsNotParsedCanBeRead(t *testing.T) {
+func TestWhatShowsOnlyInPrintIsNotConvertedAway(t *testing.T) {
+	r := open(t, Config{Timeout: 5 * time.Minute})
+	stamp := squarePDF("", "/Annots[<</Subtype/Watermark/F 36/Rect[0 0 99 99]/AP<</N 5 0 R>>>>]", pdfLines(20, 500, "通知"))
+	for name, content := range map[string]string{"layer": printOnlyLayer, "stamp": stamp} {
+		if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(content), int64(len(content))); !errors.Is(err, ErrUnsupported) {
+			t.Errorf("Measure with such a %s = %v; want it refused", name, err)
+		}
+	}
+}
+
+func TestAPDFThatIsTooLargeToParseIsUnread(t *testing.T) {
 	r := open(t, Config{Timeout: 5 * time.Minute, MemoryBytes: 512 << 20})
-	padded := func(pdf string) string {
-		return strings.Replace(pdf, "\n1 0 obj", "\n"+strings.Repeat(largePadding, 4)+"\n1 0 obj", 1)
+	content := strings.Replace(squarePDF("", "", pdfLines(20, 500, "通知")), "\n1 0 obj", "\n"+strings.Repeat(largePadding, 4)+"\n1 0 obj", 1)
+	if page, _ := pageOf(t, r, "a.pdf", []byte(content), View{Page: 1}); !page.Notes.Incomplete {
+		t.Errorf("it is shown with %+v; want a note", page.Notes)
 	}
-
-	text := padded(squarePDF("", "", pdfLines(20, 500, "通知")))
-	if got, err := r.Extract(t.Context(), "a.pdf", strings.NewReader(text), int64(len(text)), nil, Part{}); err != nil || got.Unread != 1 {
-		t.Errorf("a page of text has %d unread pages, %v; want 1", got.Unread, err)
-	}
-	if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(text), int64(len(text))); !errors.Is(err, ErrLimit) {
-		t.Errorf("Measure of a page of text = %v; want the limit named", err)
-	}
-
-	scan := padded(squarePDF(asJPEG(t, image.NewRGBA(image.Rect(0, 0, 64, 64))), "", "/S Do"))
-	if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(scan), int64(len(scan))); err != nil {
-		t.Errorf("Measure of a scan: %v", err)
+	if _, err := r.Measure(t.Context(), "a.pdf", strings.NewReader(content), int64(len(content))); !errors.Is(err, ErrLimit) {
+		t.Errorf("Measure = %v; want the limit named", err)
 	}
 }
 
@@ -102,8 +113,10 @@ func TestViewerAndIndexShareTheAccountOfAPage(t *testing.T) {
 			"/Encoding<</Differences[65/A]>>/CharProcs<</A 5 0 R>>>>>>", "BT /T 16 Tf (AA) Tj ET", ""), 1, 1, false},
 		"choice.pdf":              {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), 1, 1, false},
 		"garbled content.pdf":     {garbled, 1, 1, true},
-		"large and sound.pdf":     {string(structuretest.DrawnPDF("", largePadding+text)), 0, 0, false},
-		"large, lost picture.pdf": {string(structuretest.DrawnPDF("/I Do", largePadding+text)), 1, 1, true},
+		"too large to search.pdf": {string(structuretest.DrawnPDF("", largePadding+text)), 2, 2, false},
+		"text, lost picture.pdf":  {string(structuretest.DrawnPDF(text + "/I Do")), 1, 1, true},
+		"lost content.pdf":        {strings.Replace(withResources("", text, ""), "/Contents 4 0 R/Resources<<>>", "/Contents[4 0 R 9 0 R]       ", 1), 1, 1, true},
+		"cut content.pdf":         {cutContent(text), 1, 1, true},
 		"print-only layer.pdf":    {printOnlyLayer, 1, 1, true},
 		"large blocks.pdf":        {string(structuretest.DrawnPDF(text + blocks.String())), 1, 1, false},
 		"lost picture.pdf":        {string(structuretest.DrawnPDF("/I Do")), 1, 1, true},

@@ -144,8 +144,11 @@ func TestOCRReadsThePagesInWhichTheInspectionSeesLettering(t *testing.T) {
 	}
 }
 
-func TestTesseractLeavesAChoiceOfLevelsToAnOfficer(t *testing.T) {
-	r := openWithOCR(t)
+func TestAChoiceOfLevelsThatOCRCannotTellIsLeftToAnOfficer(t *testing.T) {
+	withEachEngine(t, openChoices)
+}
+
+func openChoices(t *testing.T, r *Renderer) {
 	scanOf := func(text string) string {
 		p := blankSample(sampleFonts(t), 1, color.White)
 		p.print(text, 72, 60, 0, 16, 0, blackInk, 0)
@@ -156,10 +159,10 @@ func TestTesseractLeavesAChoiceOfLevelsToAnOfficer(t *testing.T) {
 		content string
 		isRead  bool
 	}{
-		"levels.jpg":   {scanOf("密级：□秘密　■机密　□绝密"), false},
+		"levels.jpg":   {scanOf("密级：秘密　机密　绝密"), false},
 		"or open.jpg":  {scanOf("密级：□公开　■秘密"), false},
-		"tick.pdf":     {string(structuretest.DrawnPDF(pdfLines(72, 700, "□秘密 □机密") + "120 704 m 124 700 l 130 712 l S")), false},
-		"sentence.jpg": {scanOf("国家秘密不得公开，请遵照执行。"), true},
+		"ring.pdf":     {string(structuretest.DrawnPDF(pdfLines(72, 200, "密级：秘密 机密") + "120 190 m 190 190 l S")), false},
+		"sentence.jpg": {scanOf("不得泄露内部秘密，分为机密和秘密。"), true},
 	} {
 		heads, err := r.ReadHeads(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)), HeadQuery{})
 		if err != nil || len(heads.Heads) != 1 || (heads.Heads[0].Failure == "") != tt.isRead {

@@ -27,11 +27,11 @@ func (l Lettering) Has(page int) bool { return l.pages[page] || l.pages[0] }
 // IsOn reports that of a page for which it was seen on that very page.
 func (l Lettering) IsOn(page int) bool { return l.pages[page] }
 
-// Lacks reports a page whose content cannot be decoded, or draws a picture or form which the file does not have.
+// Lacks reports a page of which some content, or a picture or form that it draws, is missing or damaged.
 func (l Lettering) Lacks(page int) bool { return l.lacking[page] }
 
 // LetteringOf looks at the pages from first to last, counted from 1, as [Examine] does. So OCR can read each page for which the inspection
-// would ask for it. A PDF is held in memory about twice, and is not parsed if it has more than maxBytes.
+// would ask for it. A PDF is not parsed if it has more than maxBytes besides its pictures. That much is held in memory about twice.
 func LetteringOf(ctx context.Context, f File, first, last int, maxBytes int64) (found Lettering) {
 	ctx, cancel := context.WithTimeout(ctx, PatienceFor(f.Size))
 	defer cancel()
@@ -55,14 +55,12 @@ func LetteringOf(ctx context.Context, f File, first, last int, maxBytes int64) (
 }
 
 func (x *examiner) pdfLettering(f File, first, last int, maxBytes int64) {
-	if f.Size > maxBytes {
+	thinned := thin(x.ctx, f)
+	if thinned.sizeBytes > maxBytes {
 		x.lettered.Unparsed = true
 		return
 	}
-
-	conf := pdfConfiguration()
-	conf.Limits.MaxStreamBytes = maxBytes
-	doc, err := readPDF(x.ctx, f, conf)
+	doc, err := thinned.parse(x.ctx, maxBytes)
 	if err != nil || !canUnpack(doc) {
 		x.lettered.Unparsed = true
 		return
@@ -70,7 +68,12 @@ func (x *examiner) pdfLettering(f File, first, last int, maxBytes int64) {
 
 	pages, _ := pagesOf(doc)
 	if found := min(last, len(pages)); first <= found {
-		x.pdfText(doc, pages[first-1:found], first)
+		x.pdfText(doc, pages[first-1:found], first, &pdfStreams{x: x, file: f, thinned: thinned, doc: doc})
+	}
+	if thinned.sizeBytes > maxPDFBytes { // the inspection has not read its text
+		for page := first; page <= min(last, len(pages)); page++ {
+			x.noteLettering(page)
+		}
 	}
 	x.lettered.Unparsed = len(pages) < last // the viewer has found pages that the library has not
 	x.lettered.PrintsMore = hasPrintOnlyLayer(doc)

@@ -18,7 +18,7 @@ import (
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/types"
 )
 
-// Limits of a PDF that is read whole. The reader holds a file in memory about twice.
+// Limits of a PDF that is read whole, or without its pictures. The reader holds a file in memory about twice.
 const (
 	maxPDFBytes   = 32 << 20
 	maxPDFObjects = 1_000_000
@@ -83,13 +83,15 @@ func (w withHeader) ReadAt(b []byte, off int64) (int, error) {
 // pdf examines a PDF.
 func (x *examiner) pdf(whole File, head []byte) []Remark {
 	f := openPDF(whole, head)
-	problem := followPDF(f.File)
+	problem, thinned := followPDF(f.File), thin(x.ctx, f.File)
+	isTooLarge := thinned.sizeBytes > maxPDFBytes
 	switch {
-	case (problem != "" || f.Size > maxPDFBytes) && isLocked(f.File):
+	case (problem != "" || isTooLarge) && isLocked(f.File):
 		return encrypted("PDF")
 	case problem != "":
+		x.searchRepaired(thinned)
 		return x.unreadPDF(whole, problem)
-	case f.Size > maxPDFBytes:
+	case isTooLarge:
 		return x.largePDF(f)
 	}
 	ctx, cancel := context.WithCancel(x.ctx)
@@ -97,7 +99,7 @@ func (x *examiner) pdf(whole File, head []byte) []Remark {
 		defer time.AfterFunc(PatienceFor(f.Size), cancel).Stop()
 	}
 	defer cancel()
-	doc, err := readPDF(ctx, f.File, pdfConfiguration())
+	doc, err := thinned.parse(ctx, maxPDFBytes)
 	switch {
 	case errors.Is(err, pdfcpu.ErrWrongPassword), err != nil && isLocked(f.File):
 		return encrypted("PDF")
@@ -114,11 +116,22 @@ func (x *examiner) pdf(whole File, head []byte) []Remark {
 	if !ok {
 		remarks = append(remarks, damaged("a PDF whose catalogue or pages are not as ISO 32000 wants them"))
 	}
-	remarks = append(remarks, x.pdfObjects(f, doc)...)
+	remarks = append(remarks, x.pdfObjects(f, thinned, doc)...)
 	if x.scan == nil {
-		x.pdfText(doc, pages, 1)
+		x.pdfText(doc, pages, 1, nil)
 	}
 	return remarks
+}
+
+// searchRepaired reads what text the library still finds in a damaged PDF. Viewers show it too, and it may have a secrecy mark.
+func (x *examiner) searchRepaired(thinned *thinPDF) {
+	if x.scan != nil || thinned.sizeBytes > maxPDFBytes {
+		return
+	}
+	if doc, err := thinned.parse(x.ctx, maxPDFBytes); err == nil && canUnpack(doc) {
+		pages, _ := pagesOf(doc)
+		x.pdfText(doc, pages, 1, nil)
+	}
 }
 
 func pdfConfiguration() *model.Configuration {
@@ -328,9 +341,9 @@ func isLocked(f File) bool {
 }
 
 // pdfObjects decodes the streams, and looks for what runs and for what is signed, in the order of object numbers.
-func (x *examiner) pdfObjects(f pdfFile, doc *model.Context) []Remark {
+func (x *examiner) pdfObjects(f pdfFile, thinned *thinPDF, doc *model.Context) []Remark {
 	var remarks, signatures []Remark
-	ctx, streams := x.ctx, pdfStreams{x: x, file: f.File, doc: doc, files: map[int]bool{}}
+	ctx, streams := x.ctx, pdfStreams{x: x, file: f.File, thinned: thinned, doc: doc, files: map[int]bool{}}
 	var checks []func() // of streams, once the attachments are known
 	signed, unread := 0, false
 	active, pdfa := map[string]bool{}, claim{broken: map[string]bool{}}
@@ -455,6 +468,9 @@ func (p pdfFile) signature(d types.Dict, ranges types.Array) []Remark {
 	if err != nil {
 		return []Remark{unread(SignatureUnread, "its value cannot be read")}
 	}
+	if f.Size > maxPDFBytes {
+		return []Remark{unread(SignatureUnread, "the file is too large")}
+	}
 	covered := make([]byte, at[1]+at[3])
 	n, _ := f.Content.ReadAt(covered[:at[1]], 0)
 	m, _ := f.Content.ReadAt(covered[at[1]:], at[2])
@@ -483,6 +499,9 @@ func isPadding(f File, from int64) bool {
 // isValue reports whether nothing but a string in hex lies between two places (ISO 32000-1, 12.8.1). Anything else there could be changed at will,
 // up to all that a reader shows, while the signature holds.
 func isValue(f File, from, to int64) bool {
+	if to-from > maxPDFBytes {
+		return false
+	}
 	b := make([]byte, to-from)
 	if n, _ := f.Content.ReadAt(b, from); n < len(b) {
 		return false

@@ -77,6 +77,43 @@ func TestStreamsOfALargePDF(t *testing.T) {
 	verdicts{"sound": {with(photo), "structure_left signature_unread"}, "with half a scan": {with(photo[:len(photo)/2]), "structure_damaged"}}.check(t)
 }
 
+// manyScans is a PDF of 34 MB. Its page draws the last of its pictures, and an annotation has text.
+func manyScans(t *testing.T, last, note string) []byte {
+	photo := string(picture(t, 60, 40, 90, false))
+	scan := stream("/Subtype/Image/Filter/DCTDecode", photo+strings.Repeat("\x00", 1<<20))
+	objects := []string{
+		catalogue, pages, "<</Type/Page/Parent 2 0 R/MediaBox[0 0 9 9]/Resources<</XObject<</I 5 0 R>>>>/Contents 4 0 R/Annots[<</Contents" + note + ">>]>>",
+		stream("", "/I Do"), "<</Subtype/Image/Filter/DCTDecode/Length 6 0 R>>stream\r\n" + last + "\nendstream", strconv.Itoa(len(last)),
+	}
+	return pdf("", append(objects, slices.Repeat([]string{scan}, 33)...)...)
+}
+
+func TestALargePDFIsReadWithoutHoldingItsPictures(t *testing.T) {
+	photo := string(picture(t, 60, 40, 90, false))
+	for name, tt := range map[string]struct {
+		last, remarks string
+		lacks         bool
+	}{"sound": {photo, "", false}, "with half a scan": {photo[:len(photo)/2], "structure_damaged", true}} {
+		content := manyScans(t, tt.last, "<FEFF673A5BC6>")
+		if remarks, text, _ := examined(t, content); remarks != tt.remarks || !strings.Contains(text, "机密") {
+			t.Errorf("%s: %q with the text %q; want %q and the note", name, remarks, text, tt.remarks)
+		}
+
+		f := File{Content: bytes.NewReader(content), Size: int64(len(content))}
+		if found := LetteringOf(t.Context(), f, 1, 1, 1<<20); found.Unparsed || found.Lacks(1) != tt.lacks {
+			t.Errorf("%s: LetteringOf within 1 MiB = %+v; want something lacking: %t", name, found, tt.lacks)
+		}
+	}
+}
+
+func TestTheTextOfAPDFWithAWrongTableIsRead(t *testing.T) {
+	sound := pdf("", catalogue, pages, "<</Type/Page/Parent 2 0 R/MediaBox[0 0 9 9]/Annots[<</Contents<FEFF673A5BC6>>>]>>")
+	content := bytes.Replace(sound, []byte("startxref\n"), []byte("startxref\n1"), 1)
+	if remarks, text, _ := examined(t, content); remarks != "structure_damaged" || !strings.Contains(text, "机密") {
+		t.Errorf("%q with the text %q; want damage and the note", remarks, text)
+	}
+}
+
 func FuzzPDFText(f *testing.F) {
 	fuzzReader(f, func(x *examiner, _ File, content []byte) {
 		b := textPDF(string(content), string(content))

@@ -26,6 +26,7 @@ const maxFilterBytes = 64 << 20
 type pdfStreams struct {
 	x         *examiner
 	file      File
+	thinned   *thinPDF // of which doc was parsed; may be nil
 	doc       *model.Context
 	zlib      inflater
 	damage    error // of the first
@@ -57,9 +58,17 @@ func (p *pdfStreams) check(number int, sd *types.StreamDict) {
 	}
 }
 
+// isDamaged reports a stream that is known to be so.
+func (p *pdfStreams) isDamaged(sd *types.StreamDict) bool {
+	err := p.decode(0, sd)
+	_, isUnknown := errors.AsType[noDecoderError](err)
+	return err != nil && !isUnknown
+}
+
 func (p *pdfStreams) decode(number int, sd *types.StreamDict) error {
-	if len(sd.Raw) == 0 {
-		return nil
+	sd, err := p.thinned.fill(p.doc, sd)
+	if err != nil || len(sd.Raw) == 0 {
+		return err
 	}
 	if kind := sd.Type(); p.files[number] || kind != nil && *kind == "EmbeddedFile" {
 		return p.attachment(number, sd)

@@ -21,6 +21,8 @@ const (
 type pdfTextReader struct {
 	x        *examiner
 	doc      *model.Context
+	streams  *pdfStreams    // checks what is drawn; nil if the caller checks all streams
+	checked  map[int64]bool // by offset, whether a stream is damaged
 	fonts    map[types.IndirectRef]*pdfFont
 	forms    map[types.IndirectRef]bool // that were read, with whether they have lettering
 	room     int                        // bytes of content
@@ -38,20 +40,22 @@ type pdfTextReader struct {
 
 // pdfText reads pages, the forms that they draw and their annotations. Pictures, lettering, pages without text and codes without a meaning
 // leave text unread. first is the number of the first of the pages.
-func (x *examiner) pdfText(doc *model.Context, pages []pdfPage, first int) {
-	t := &pdfTextReader{x: x, doc: doc, fonts: map[types.IndirectRef]*pdfFont{}, forms: map[types.IndirectRef]bool{}, room: maxPageContentBytes, mappings: maxMappings}
+func (x *examiner) pdfText(doc *model.Context, pages []pdfPage, first int, streams *pdfStreams) {
+	t := &pdfTextReader{x: x, doc: doc, streams: streams, checked: map[int64]bool{},
+		fonts: map[types.IndirectRef]*pdfFont{}, forms: map[types.IndirectRef]bool{}, room: maxPageContentBytes, mappings: maxMappings}
 	for i, p := range pages {
 		if x.ctx.Err() != nil {
 			return
 		}
 		page, before := t.dict(p.node), t.shown
-		streams, err := doc.DereferenceArray(page["Contents"])
-		if err != nil {
-			streams = types.Array{page["Contents"]}
+		contents, _ := doc.Dereference(page["Contents"])
+		parts, isArray := contents.(types.Array)
+		if !isArray && page["Contents"] != nil {
+			parts = types.Array{page["Contents"]}
 		}
 		var content []byte
 		t.page = first + i
-		for _, s := range streams {
+		for _, s := range parts {
 			if content = append(append(content, t.drawing(s)...), '\n'); len(content) > maxFilterBytes {
 				x.textLeft = true
 				break
@@ -89,14 +93,14 @@ func (t *pdfTextReader) content(o types.Object) []byte {
 
 // drawing is content for a stream of the page. A viewer leaves out what is damaged, without a word.
 func (t *pdfTextReader) drawing(o types.Object) []byte {
-	b, isDamaged := t.decode(o)
-	if isDamaged {
+	b, ok := t.decode(o)
+	if !ok || t.isBroken(o) {
 		t.noteLacking()
 	}
 	return b
 }
 
-func (t *pdfTextReader) decode(o types.Object) (b []byte, isDamaged bool) {
+func (t *pdfTextReader) decode(o types.Object) (b []byte, ok bool) {
 	sd, ok := t.stream(o)
 	if !ok || t.room < 0 || t.x.ctx.Err() != nil {
 		t.x.textLeft = true
@@ -105,7 +109,20 @@ func (t *pdfTextReader) decode(o types.Object) (b []byte, isDamaged bool) {
 	b, err := applyFilters(&sd, sd.FilterPipeline)
 	t.room -= len(b)
 	t.x.textLeft = t.x.textLeft || err != nil
-	return b, err != nil && len(sd.Raw) > 0
+	return b, err == nil
+}
+
+// isBroken reports a stream that is missing or damaged.
+func (t *pdfTextReader) isBroken(o types.Object) bool {
+	sd, isThere := t.stream(o)
+	if !isThere || t.streams == nil {
+		return !isThere
+	}
+
+	if _, isKnown := t.checked[sd.StreamOffset]; !isKnown {
+		t.checked[sd.StreamOffset] = t.streams.isDamaged(&sd)
+	}
+	return t.checked[sd.StreamOffset]
 }
 
 func (t *pdfTextReader) noteLacking() {
@@ -246,7 +263,7 @@ func (t *pdfTextReader) read(l pdfLexer, resources types.Dict, font *pdfFont, de
 
 // draw follows the operator that draws an XObject.
 func (t *pdfTextReader) draw(o types.Object, resources types.Dict, font *pdfFont, depth int) {
-	if _, isThere := t.stream(o); !isThere {
+	if t.isBroken(o) {
 		t.noteLacking()
 	}
 	t.form(o, resources, font, depth)

@@ -61,7 +61,7 @@ func (x *examiner) findScans(f File, head []byte) []Remark {
 	case isMail(head):
 		x.mail(f)
 	case pdfStart(head) >= 0:
-		if x.scan(f); f.Size <= maxPDFBytes && (x.visitMember == nil || mayHaveAttachments(f)) {
+		if x.scan(f); x.visitMember == nil || mayHaveAttachments(f) {
 			return x.pdf(f, head) // its attachments
 		}
 	case isMarkup(head):

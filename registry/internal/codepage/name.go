@@ -51,7 +51,7 @@ var handicaps = map[NameEncoding]map[NameEncoding]int{
 	"":   {Big5: 3},
 	UTF8: {GBK: 3, Big5: 6},
 	GBK:  {Big5: 5},
-	Big5: {GBK: 1},
+	Big5: {GBK: 3},
 }
 
 // safeLead is how much better one code page must score than the other to leave no doubt.

@@ -40,7 +40,7 @@ func TestTheUsualEncodingDecidesOnlyCloseCases(t *testing.T) {
 		in, usual NameEncoding
 	}{
 		{"α.txt", UTF8, UTF8}, {"目录.csv", GBK, UTF8}, {"图1.jpg", GBK, UTF8}, {"工作总结", UTF8, GBK}, {"A·1", UTF8, GBK},
-		{"粗體", Big5, Big5}, {"会议纪要", GBK, Big5}, {"會議紀錄", Big5, GBK},
+		{"粗體", Big5, Big5}, {"替換", Big5, Big5}, {"会议纪要", GBK, Big5}, {"會議紀錄", Big5, GBK},
 	} {
 		if got := ReadName(encoded(t, tt.name, tt.in), tt.usual); got.Text != tt.name {
 			t.Errorf("ReadName(%s in %s, %s) = %+v", tt.name, tt.in, tt.usual, got)

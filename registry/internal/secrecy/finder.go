@@ -188,7 +188,7 @@ func (f *Finder) row(at place, cells ...string) {
 
 // judge returns the mark in a line with the character 密, or "". bare is as in [found].
 func (f *Finder) judge(at place, line string, inForm bool) (mark string, bare bool) {
-	if mark := leftwards(line); mark != "" {
+	if mark := leftwards(line, f.recognised); mark != "" {
 		return mark, false
 	}
 	if len(line) > maxLineBytes || !mayMark(line) {
@@ -248,14 +248,19 @@ func (f *Finder) judge(at place, line string, inForm bool) (mark string, bare bo
 }
 
 // leftwards returns the mark in a line that has nothing but one, written from right to left as on old papers.
-func leftwards(line string) string {
-	if len(line) > 48 || !strings.ContainsAny(line, "機絕絶祕★") { // 密机 is the end of an ordinary word
+func leftwards(line string, isRecognised bool) string {
+	// 密机 is the end of an ordinary word, but also how OCR may read 密機.
+	if len(line) > 48 || !isRecognised && !strings.ContainsAny(line, "機絕絶祕★") {
 		return ""
 	}
 
-	reversed := []rune(normalise(line))
-	slices.Reverse(reversed)
-	if m := markParts.FindString(string(reversed)); m == string(reversed) {
+	characters := []rune(line)
+	slices.Reverse(characters)
+	reversed := normalise(string(characters))
+	if at := labelWord.FindStringIndex(reversed); at != nil && at[0] == 0 {
+		reversed = strings.TrimPrefix(reversed[at[1]:], ":")
+	}
+	if m := markParts.FindString(reversed); m == reversed {
 		return markText(m)
 	}
 	return ""

@@ -6,6 +6,9 @@ func TestRecognisedRows(t *testing.T) {
 	for text, want := range map[string]string{
 		"密　機":             "机密",
 		"年十★密機":           "机密★十年",
+		"密機：級密":           "机密",
+		"密機極":             "机密",
+		"密绝":              "绝密",
 		"加密機":             "",
 		"编号：0655密级：绝密共3页": "绝密",
 		"2\t宋伟玉\t审核\t姜锦磊\t机密文件":            "",

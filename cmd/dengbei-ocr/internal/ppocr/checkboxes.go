@@ -63,7 +63,7 @@ func (p *page) readCheckBoxes(lines []line) (ticked []string) {
 		for _, l := range row.lines {
 			l.text, l.variants = strings.NewReplacer("口", "", "□", "", "■", "", "○", "", "〇", "").Replace(l.text), nil
 			for _, word := range l.levelWords {
-				l.text = strings.Replace(l.text, word.text, "□"+word.text, 1)
+				l.text = strings.Replace(l.text, word.text, "☐"+word.text, 1) // the alphabet lacks this box, so the node can trust it
 			}
 		}
 	}

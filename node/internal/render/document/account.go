@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"image"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -45,9 +44,9 @@ type survey struct {
 // survey takes the pages from first up to end. Their shapes are judged as the inspection does it, and only once a page needs that.
 func (e *Engine) survey(f File, doc document, first, end int) survey {
 	return survey{doc, sync.OnceValue(func() structure.Lettering {
-		ctx, cancel := context.WithTimeout(context.Background(), e.cfg.Timeout/2)
-		defer cancel()
-		return structure.LetteringOf(ctx, structure.File{Content: f.Content, Size: f.Content.Size()}, first+1, min(end, doc.pages()), e.maxParsedBytes())
+		e.cfg.Step(structure.PatienceFor(f.Content.Size()) + e.cfg.Timeout)
+		defer e.cfg.Step(e.cfg.Timeout)
+		return structure.LetteringOf(context.Background(), structure.File{Content: f.Content, Size: f.Content.Size()}, first+1, min(end, doc.pages()), e.maxParsedBytes())
 	})}
 }
 
@@ -60,36 +59,22 @@ func (s survey) account(page int) (account, error) {
 	}
 
 	lettering := s.lettering()
-	mayLack := lettering.Unparsed && g.pictures < fullPage // a scan is checked when it is drawn
 	return account{
 		text:     text,
 		pictures: g.pictures,
 		outlines: g.stamped || hasUnknownGlyphs(text) || lettering.IsOn(page+1) || g.shapes && lettering.Has(page+1),
-		undrawn:  g.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore || mayLack,
-		choice:   levelChoice.MatchString(text) && (g.shapes || strings.ContainsAny(text, "√✓✔")),
+		undrawn:  g.undrawn || lettering.Lacks(page+1) || lettering.PrintsMore || lettering.Unparsed,
+		choice:   offersLevels(text) && (g.shapes || strings.ContainsAny(text, "√✓✔")),
 	}, nil
 }
 
 // maxParsedBytes bounds a PDF for the library, which holds it about twice. PDFium may take the other half of the worker's memory.
 func (e *Engine) maxParsedBytes() int64 { return max(maxWholeBytes, e.cfg.MemoryBytes/4) }
 
-// levelChoice matches two secrecy levels in a row, or one beside an open level. OCR reads a box as any character, with stray marks around it.
-var levelChoice = func() *regexp.Regexp {
-	const level, open = `[绝机秘絕機] ?密`, `(公 ?开|内 ?部|非 ?密|普 ?通)`
-	const stray = `[^\p{Han}\n。，、]{0,8}`
-	const box = stray + `[^\n。，、不的]?` + stray
-	return regexp.MustCompile(level + `[^密\n。，、]{0,12}` + level + `|` + level + box + open + `|` + open + box + level)
-}()
-
-// hidesTick reports a page with a choice of levels that Tesseract has read. It cannot tell a ticked box from an empty one.
-func (a account) hidesTick(engine string, read ...string) bool {
-	return engine != PPOCREngine && (a.choice || slices.ContainsFunc(read, levelChoice.MatchString))
-}
-
-// drawForViewer is [drawPage] for a person. Only a page that comes out blank is worth the time to look for what the file lacks.
+// drawForViewer is [drawPage] for a person, who is also told what the file lacks or hides.
 func (e *Engine) drawForViewer(f File, doc document, page, pixels int, notes *Notes) (*image.RGBA, error) {
 	img, err := drawPage(doc, page, pixels, notes)
-	if err == nil && f.Kind == PDF && !slices.ContainsFunc(img.Pix, func(shade uint8) bool { return shade != white }) {
+	if err == nil && f.Kind == PDF {
 		shown, err := e.survey(f, doc, page, page+1).account(page)
 		notes.Incomplete = notes.Incomplete || shown.undrawn || err != nil
 	}

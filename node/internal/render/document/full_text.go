@@ -50,7 +50,7 @@ func (x *extractor) scan(doc document, page int, shown account) (s Scan, err err
 	} else if s.Engine == "" {
 		x.result.ByTesseract++
 	}
-	if !s.Legible || shown.hidesTick(s.Engine, slices.Concat(s.Lines, s.Variants)...) {
+	if !s.Legible || shown.hasOpenChoice(slices.Concat(s.Lines, s.Variants)...) {
 		x.result.Unread++
 	}
 	return s, err
@@ -80,7 +80,7 @@ func (x *extractor) readInto(s *Scan, doc document, page int, shown account) (er
 	var read reading
 	if shown.isTranscribed() {
 		var head string
-		head, err = x.readHead(doc, page, &notes)
+		head, err = x.readHead(doc, page, shown, &notes)
 		read = reading{variants: strings.FieldsFunc(head, func(r rune) bool { return r == '\n' }), legible: true}
 	} else {
 		read, err = x.readPage(doc, page, x.picture > 0, &notes)

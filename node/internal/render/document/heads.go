@@ -4,7 +4,7 @@ import "errors"
 
 var (
 	errUndrawn = errors.New("something on the page cannot be drawn")
-	errChoice  = errors.New("the page offers secrecy levels, and Tesseract cannot tell which is ticked")
+	errChoice  = errors.New("the page offers secrecy levels, and OCR cannot tell whether one is chosen")
 )
 
 // HeadQuery says which pages of a file are searched for a secrecy mark. The zero value means the first two.
@@ -84,12 +84,12 @@ func (e *Engine) searchPage(pages survey, page int) (_ string, scanned bool, err
 	}
 
 	var notes Notes
-	text, err := e.readHead(pages.document, page, &notes)
+	text, err := e.readHead(pages.document, page, shown, &notes)
 	switch {
 	case err != nil:
 	case shown.undrawn || notes.lacksSomething():
 		err = errUndrawn
-	case shown.hidesTick(EngineOf(e.cfg.OCR), text):
+	case shown.hasOpenChoice(text):
 		err = errChoice
 	}
 	return text, true, err

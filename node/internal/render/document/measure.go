@@ -2,6 +2,7 @@ package document
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"image"
 	"io"
@@ -22,7 +23,6 @@ import (
 	"dengbei/node/internal/render/textdiff"
 	"dengbei/registry/certificatepdf"
 	"dengbei/registry/inspection/delivery"
-	"dengbei/registry/inspection/structure"
 )
 
 const (
@@ -103,14 +103,16 @@ func (e *Engine) Measure(f File) (m Measure, err error) {
 		m.Producer = trim(meta.Value, 100)
 	}
 	m.Pages = pdf.pages()
-	e.cfg.Step(e.cfg.Timeout)
-	lettering := e.survey(f, doc, 0, m.Pages).lettering()
+	if err := e.checkWhole(f, doc); err != nil {
+		return m, err
+	}
 	for page := range m.Pages {
-		if err := e.checkWhole(pdf, page, lettering); err != nil {
-			return m, err
-		}
 		e.cfg.Step(e.cfg.Timeout)
 		m.Garbled = !pdf.legible(page) || m.Garbled
+		var annotated pageGraphics
+		if pdf.addAnnotations(&annotated, page); annotated.undrawn {
+			return m, errPrintsMore
+		}
 		if m.Comments, err = pdf.appendComments(m.Comments, page); err != nil {
 			return m, err
 		}
@@ -141,24 +143,28 @@ func (e *Engine) Measure(f File) (m Measure, err error) {
 	return m, nil
 }
 
-// checkWhole fails for a page that may lack something. That would be missing from the result too, and so compare as equal.
-func (e *Engine) checkWhole(pdf *pdfDocument, page int, lettering structure.Lettering) error {
-	if lettering.Lacks(page + 1) {
-		return fmt.Errorf("page %d cannot be drawn", page+1)
-	}
-	if !lettering.Unparsed {
-		return nil
+// checkWhole fails for a PDF of which a page may lack something. That would be missing from the result too, and so compare as equal.
+func (e *Engine) checkWhole(f File, doc document) error {
+	lettering := e.survey(f, doc, 0, doc.pages()).lettering()
+	switch {
+	case lettering.Unparsed && f.Content.Size() > e.maxParsedBytes():
+		return fmt.Errorf("%w: its objects cannot be read within %d MiB", ErrLimit, e.maxParsedBytes()>>20)
+	case lettering.Unparsed:
+		return errors.New("its objects cannot be read")
+	case lettering.PrintsMore:
+		return errPrintsMore
 	}
 
-	g, err := graphicsOf(pdf, page)
-	switch {
-	case err != nil, g.pictures >= fullPage:
-		return err
-	case pdf.content.Size() > e.maxParsedBytes():
-		return fmt.Errorf("%w: page %d is no scan, and the file has more than %d MiB", ErrLimit, page+1, e.maxParsedBytes()>>20)
+	for page := range doc.pages() {
+		if lettering.Lacks(page + 1) {
+			return fmt.Errorf("page %d cannot be drawn", page+1)
+		}
 	}
-	return fmt.Errorf("the content of page %d cannot be checked", page+1)
+	return nil
 }
+
+// errPrintsMore is returned because a conversion keeps only what a screen shows, and would drop a mark that is only printed.
+var errPrintsMore = fmt.Errorf("%w: it has a layer or a stamp that shows only in print", ErrUnsupported)
 
 // missingGlyphs asks the fonts, because LibreOffice gives the box that it prints for a missing glyph the right text.
 func (e *Engine) missingGlyphs(text string) []rune {

@@ -36,13 +36,17 @@ func (e *Engine) readPage(doc document, page int, isPasted bool, notes *Notes) (
 }
 
 // readHead draws a page, and returns the lines that may hold a secrecy mark, some in several readings.
-func (e *Engine) readHead(doc document, page int, notes *Notes) (string, error) {
+func (e *Engine) readHead(doc document, page int, shown account, notes *Notes) (string, error) {
 	if e.hasPPOCR() {
 		img, err := drawPage(doc, page, headPixels, notes)
 		if err != nil {
 			return "", err
 		}
-		read, err := e.readWithPPOCR(img, scopeHead)
+		scope := scopeHead
+		if shown.choice { // it may stand anywhere
+			scope = scopePage
+		}
+		read, err := e.readWithPPOCR(img, scope)
 		return strings.Join(slices.Concat(read.lines, read.variants), "\n"), err
 	}
 
