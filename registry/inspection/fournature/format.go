@@ -201,6 +201,9 @@ func (f *Formats) match(ctx context.Context, name string, w *window) (format Fil
 		return FileFormat{}, unknown
 	}
 	format = FileFormat{Registry: v[0], ID: v[1], Name: v[2], Version: v[3], MIME: v[4], Basis: v[6]}
+	if isTextByChance(name, format, w.head) {
+		return plainTextFormat, nil
+	}
 	if isPDFA(&format) {
 		format.Basis = "its own claim, not validated; " + format.Basis
 	}
