@@ -88,7 +88,7 @@ func (p purging) wantNoClassifiedPage(volume string) {
 	rest := p.remainder().rec
 	bag, err := p.Repos.OpenReadableBag(p.t.Context(), rest)
 	must(p.t, err)
-	files := payload.Stored(p.t.Context(), bag, p.t.TempDir())
+	files := new(payload.Folders).Stored(p.t.Context(), bag, p.t.TempDir())
 	defer files.Close()
 	must(p.t, p.Lists.EachCurrent(p.t.Context(), rest, func(c *itemlist.Current) error {
 		for _, f := range c.Item.Files {

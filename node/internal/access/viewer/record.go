@@ -218,7 +218,7 @@ func (s *Server) filesOfRecord(ctx context.Context, rec *registrypb.Record) (*pa
 	if err != nil {
 		return nil, err
 	}
-	return payload.Stored(ctx, bag, s.c.Node.Path()), nil
+	return s.folders.Stored(ctx, bag, s.c.Node.Path()), nil
 }
 
 // sight returns the page that a request means, if the caller may see it.

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -37,10 +38,11 @@ type Config struct {
 // Server is the gRPC service Viewer. It is safe for concurrent use.
 type Server struct {
 	nodepb.UnimplementedViewerServer
-	c      Config
-	lists  listCache
-	counts pageCounts
-	open   chan struct{} // a slot for each file that is open, which may be unpacked in memory or on disk
+	c       Config
+	lists   listCache
+	counts  pageCounts
+	folders payload.Folders
+	open    chan struct{} // a slot for each file that is open, which may be unpacked in memory or on disk
 }
 
 // New returns the service.

@@ -122,7 +122,7 @@ func (s *Service) copy(ctx context.Context, rec *registrypb.Record, d *draft) er
 	if err != nil {
 		return err
 	}
-	files := payload.Stored(ctx, bag, s.c.Node.Path())
+	files := new(payload.Folders).Stored(ctx, bag, s.c.Node.Path())
 	defer files.Close()
 
 	var drawn drawings

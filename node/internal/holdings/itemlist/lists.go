@@ -19,6 +19,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -44,6 +45,7 @@ type Lists struct {
 	controlled listCache[map[int]uint64]
 	works      listCache[works]
 	long       longLists
+	folders    payload.Folders
 }
 
 // New returns the lists. A [Lister] registers them.

@@ -21,7 +21,7 @@ func (l *Lists) OpenPayload(ctx context.Context, rec *registrypb.Record) (*Paylo
 	if err != nil {
 		return nil, err
 	}
-	return &Payload{payload.Stored(ctx, bag, l.cfg.Path())}, nil
+	return &Payload{l.folders.Stored(ctx, bag, l.cfg.Path())}, nil
 }
 
 // Open opens a file. The list says that it was there, so one that is not is lost.

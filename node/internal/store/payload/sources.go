@@ -21,14 +21,15 @@ import (
 const maxFolders = 64
 
 // Stored returns the files of a registered record. They can be read until ctx ends. Large members are unpacked below tempDir.
-func Stored(ctx context.Context, bag *storedbag.RegisteredBag, tempDir string) *Files {
-	s := &stored{ctx: ctx, bag: bag, folders: map[string]*repository.Tree{}}
+func (f *Folders) Stored(ctx context.Context, bag *storedbag.RegisteredBag, tempDir string) *Files {
+	s := &stored{ctx: ctx, bag: bag, long: f, folders: map[string]*repository.Tree{}}
 	return &Files{ctx: ctx, tempDir: tempDir, open: s.open, earlierNames: bag.Hidden.HasEarlierRules()}
 }
 
 type stored struct {
 	ctx     context.Context
 	bag     *storedbag.RegisteredBag
+	long    *Folders
 	folders map[string]*repository.Tree // by path in the bag
 
 	destroyed map[string]bool // nil until a file is not found
@@ -89,7 +90,7 @@ func (s *stored) folder(name string) (*repository.Tree, error) {
 		}
 		id = *node.Subtree
 	}
-	tree, err := s.bag.Check.Repo.LoadTree(s.ctx, id)
+	tree, err := s.long.load(s.ctx, s.bag.Check.Repo, id)
 	if err != nil {
 		return nil, newReadError(err)
 	}
