@@ -49,6 +49,7 @@ bench:
 	go run ./deploy/bench/path $(BENCH_FLAGS)
 	go run ./deploy/bench/growth $(BENCH_FLAGS)
 	go run ./deploy/bench/holdings $(BENCH_FLAGS)
+	go run ./deploy/bench/features $(BENCH_FLAGS)
 	go run ./deploy/bench/fulltext $(BENCH_FLAGS)
 	go run ./deploy/bench/rehearsal $(BENCH_FLAGS)
 

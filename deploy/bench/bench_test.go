@@ -111,8 +111,8 @@ func runs(dengbei string) []run {
 			rows: []string{"30 items: registered, for each", "30 items: peak memory of the node", "100 rows: plan"},
 		},
 		{
-			name: "one record", program: "holdings", args: []string{"--record", "--items", "30", "--dengbei", dengbei},
-			rows: []string{"record of 30 items: correction", "record of 30 items: readable set, CPU"},
+			name: "features", program: "features", args: []string{"--only", "item", "--dengbei", dengbei},
+			rows: []string{"dengbei item show ITEM", "page /items/{id}", "submit a large record, until it is found"},
 		},
 		{
 			name: "rehearsal", program: "rehearsal", args: []string{"--items", "20", "--dengbei", dengbei},

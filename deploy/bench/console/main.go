@@ -9,14 +9,10 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"flag"
-	"fmt"
-	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,9 +23,8 @@ import (
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
 	"dengbei/deploy/internal/startup"
+	"dengbei/deploy/internal/visitor"
 	"dengbei/node/console"
-	"dengbei/node/identity"
-	"dengbei/node/officer/access"
 )
 
 type flags struct {
@@ -74,7 +69,7 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Stop()) }()
-	c := &city{Network: n, home: n.Centres[0], ids: map[string]string{}, people: map[identity.Role]*http.Transport{}}
+	c := &city{Network: n, home: n.Centres[0], ids: map[string]string{}, visitor: visitor.New(n, n.Centres[0])}
 	if err := c.work(ctx, f.submissions); err != nil {
 		return err
 	}
@@ -107,9 +102,9 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 // city is the node that is measured.
 type city struct {
 	*network.Network
-	home   *network.Centre
-	ids    map[string]string // of something for each kind of page, by the first part of its path
-	people map[identity.Role]*http.Transport
+	home    *network.Centre
+	ids     map[string]string // of something for each kind of page, by the first part of its path
+	visitor *visitor.Visitor
 }
 
 func (c *city) measure(ctx context.Context, r *report.Report, method, path string, times int) error {
@@ -126,7 +121,7 @@ func (c *city) measure(ctx context.Context, r *report.Report, method, path strin
 		took, address := make([]float64, times), regexp.MustCompile(`\{\w+\}`).ReplaceAllString(path, c.ids[kind])+query
 		for i := range took {
 			began := time.Now()
-			if _, err := c.ask(ctx, method, http.MethodGet, address); errors.Is(err, errNoPage) && query == "" {
+			if _, err := c.ask(ctx, method, http.MethodGet, address); errors.Is(err, visitor.ErrNoPage) && query == "" {
 				r.Note("not measured: %v", err)
 				return nil
 			} else if err != nil {
@@ -140,44 +135,7 @@ func (c *city) measure(ctx context.Context, r *report.Report, method, path strin
 	return nil
 }
 
-// errNoPage is for an address that redirects, or shows something that this city does not have.
-var errNoPage = errors.New("no page")
-
 // ask asks for a page as somebody who may call its method, and returns where that sends him.
 func (c *city) ask(ctx context.Context, method, verb, page string) (string, error) {
-	roles := []identity.Role{identity.Custodian, identity.Registrar, identity.Auditor, identity.Registrant, identity.Operator, identity.Security}
-	role := roles[slices.IndexFunc(roles, func(r identity.Role) bool { return access.Allowed(access.Full(method), []identity.Role{r}) })]
-	r, err := http.NewRequestWithContext(ctx, verb, "https://"+c.home.Config.Web.Listen+"/console/"+page, http.NoBody)
-	if err != nil {
-		return "", err
-	}
-	dir, name := c.Path("registrants", c.home.Code), "client"
-	if role != identity.Registrant {
-		dir, name = c.home.Config.Path("credentials"), string(role)
-		secret, err := os.ReadFile(filepath.Join(dir, name+".session"))
-		if err != nil {
-			return "", err
-		}
-		r.AddCookie(&http.Cookie{Name: "__Host-dengbei", Value: strings.TrimSpace(string(secret))})
-	}
-	if c.people[role] == nil {
-		cred, err := identity.Load(dir, name)
-		if err != nil {
-			return "", err
-		}
-		c.people[role] = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{cred.Cert}}} // our own child
-	}
-	answer, err := c.people[role].RoundTrip(r)
-	if err != nil {
-		return "", err
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if verb == http.MethodGet && answer.StatusCode >= http.StatusMultipleChoices && answer.StatusCode < http.StatusInternalServerError {
-		return "", fmt.Errorf("/%s: %w (%s)", page, errNoPage, answer.Status)
-	}
-	if answer.StatusCode != map[string]int{http.MethodGet: http.StatusOK, http.MethodPost: http.StatusSeeOther}[verb] {
-		err = fmt.Errorf("%s: %s\n%s", page, answer.Status, text)
-	}
-	return answer.Header.Get("Location"), err
+	return c.visitor.Ask(ctx, method, verb, "/console/"+page)
 }

@@ -11,6 +11,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/synthetic"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/staff"
@@ -27,18 +28,15 @@ type centre struct {
 	*network.Centre
 	network   *network.Network
 	custodian *rpc.Client
-	source    source
-	media     string // folder for offline sets
-	corrected int    // items so far
+	source    synthetic.Holdings
 }
 
-func (b *bench) withCentre(ctx context.Context, s source, do func(*centre) error) (err error) {
+func (b *bench) withCentre(ctx context.Context, s synthetic.Holdings, do func(*centre) error) (err error) {
 	dir, err := os.MkdirTemp(b.dir, "network-")
 	if err != nil {
 		return err
 	}
-	media := dir + "-media"
-	folders := fmt.Sprintf("import: {folders: [%q]}\ncarriers: {folders: [%q]}\n", s.folder, media)
+	folders := fmt.Sprintf("import: {folders: [%q]}\n", s.Folder)
 	n, err := network.Open(ctx, network.Programs{Dengbei: b.program}, []network.Spec{
 		{Code: "330000", Name: "浙江省", Timing: "wan", Voter: true, More: folders},
 	}, dir)
@@ -46,7 +44,7 @@ func (b *bench) withCentre(ctx context.Context, s source, do func(*centre) error
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Stop()) }()
-	c := &centre{Centre: n.Centres[0], network: n, source: s, media: media}
+	c := &centre{Centre: n.Centres[0], network: n, source: s}
 	if c.custodian, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Custodian)); err != nil {
 		return err
 	}
@@ -56,11 +54,11 @@ func (b *bench) withCentre(ctx context.Context, s source, do func(*centre) error
 }
 
 // measure has a new centre register a source in one of the two ways.
-func (b *bench) measure(ctx context.Context, s source, register func(*centre, context.Context) error) (figures []figure, err error) {
+func (b *bench) measure(ctx context.Context, s synthetic.Holdings, register func(*centre, context.Context) error) (figures []figure, err error) {
 	err = b.withCentre(ctx, s, func(c *centre) error {
 		began := time.Now()
 		perItem := func(name string) figure {
-			return figure{name, "ms", time.Since(began).Seconds() * 1000 / float64(s.items)}
+			return figure{name, "ms", time.Since(began).Seconds() * 1000 / float64(s.Items)}
 		}
 		if err := register(c, ctx); err != nil {
 			return err
@@ -81,7 +79,7 @@ func (c *centre) used() ([]figure, error) {
 	cpu, errCPU := process.CPU(c.PID())
 	_, peak, errMemory := process.MemoryOf(c.PID())
 	return []figure{
-		{"CPU of the node, for each", "ms", cpu.Seconds() * 1000 / float64(c.source.items)},
+		{"CPU of the node, for each", "ms", cpu.Seconds() * 1000 / float64(c.source.Items)},
 		{"peak memory of the node", "MiB", process.MiB(peak)},
 	}, errors.Join(errCPU, errMemory)
 }
@@ -96,13 +94,13 @@ func (c *centre) measurePlan(ctx context.Context) ([]figure, error) {
 }
 
 func (c *centre) plan(ctx context.Context) (*nodepb.ImportStatus, error) {
-	settings := &nodepb.ImportSettings{Folder: c.source.folder, Catalogues: []string{c.source.catalogue}}
+	settings := &nodepb.ImportSettings{Folder: c.source.Folder, Catalogues: []string{c.source.Catalogue}}
 	s, err := c.custodian.Imports.Plan(ctx, &nodepb.PlanImportRequest{Settings: settings})
 	if err != nil {
 		return nil, err
 	}
-	if s, err = c.await(ctx, s.GetId(), "planned"); err == nil && s.GetSums().GetWaiting().GetItems() != uint64(c.source.items) {
-		err = fmt.Errorf("planned %v, want %d items that wait", s.GetSums(), c.source.items)
+	if s, err = c.await(ctx, s.GetId(), "planned"); err == nil && s.GetSums().GetWaiting().GetItems() != uint64(c.source.Items) {
+		err = fmt.Errorf("planned %v, want %d items that wait", s.GetSums(), c.source.Items)
 	}
 	return s, err
 }
@@ -114,21 +112,21 @@ func (c *centre) importAll(ctx context.Context) error {
 	}
 	err = staff.ByTwo(ctx, c.Config, func() error {
 		_, err := c.custodian.Imports.Start(ctx, &nodepb.StartImportRequest{
-			Id: s.GetId(), Plan: s.GetPlan(), Name: s.GetSettings().GetName(), Folder: c.source.folder, Sums: s.GetSums(),
+			Id: s.GetId(), Plan: s.GetPlan(), Name: s.GetSettings().GetName(), Folder: c.source.Folder, Sums: s.GetSums(),
 		})
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if s, err = c.await(ctx, s.GetId(), "done"); err == nil && s.GetSums().GetRegistered().GetItems() != uint64(c.source.items) {
-		err = fmt.Errorf("imported %v with the problems %v, want %d items registered", s.GetSums(), s.GetProblems(), c.source.items)
+	if s, err = c.await(ctx, s.GetId(), "done"); err == nil && s.GetSums().GetRegistered().GetItems() != uint64(c.source.Items) {
+		err = fmt.Errorf("imported %v with the problems %v, want %d items registered", s.GetSums(), s.GetProblems(), c.source.Items)
 	}
 	return err
 }
 
 func (c *centre) submit(ctx context.Context) error {
-	return c.network.Alone(ctx, "", nil, "submit", c.source.folder, "--wait", "registered",
+	return c.network.Alone(ctx, "", nil, "submit", c.source.Folder, "--wait", "registered",
 		"--node", c.Config.Peer.Listen, "--credential", c.network.Path("registrants", c.Code))
 }
 

@@ -1,13 +1,12 @@
 // Command holdings measures the import of existing holdings.
 //
-//	go run ./deploy/bench/holdings [--quick] [--json] [--rows 1000000] [--xml] [--items 20000,200000] [--record] [--dengbei PROGRAM] [--dir DIRECTORY]
+//	go run ./deploy/bench/holdings [--quick] [--json] [--rows 1000000] [--xml] [--items 20000,200000] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // An item is a folder with one text file of 1 KB, and a row of nine columns in one CSV catalogue. Each measurement has a new centre, which
 // runs as a real process, alone and without OCR.
 //
 // --rows are only planned. Each number of --items is planned and imported, until every item is registered and then until all can be searched.
 // The ratios of the later sizes are against the first. The files of the first size are also given to dengbei submit, as one record.
-// With --record, each number of --items is one record instead. Its certificate is printed, offline sets are written, and single items are corrected.
 package main
 
 import (
@@ -23,12 +22,13 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/internal/startup"
+	"dengbei/deploy/internal/synthetic"
 )
 
 type flags struct {
 	report.Flags
 	rows                int
-	xml, record         bool
+	xml                 bool
 	sizes               []int
 	dengbei, dir, given string
 }
@@ -38,7 +38,6 @@ func main() {
 	f.Register(flag.CommandLine)
 	flag.IntVar(&f.rows, "rows", -1, "how many `rows` are planned; by default 1000000, with --quick 10000")
 	flag.BoolVar(&f.xml, "xml", false, "plan the rows from a catalogue in XML")
-	flag.BoolVar(&f.record, "record", false, "time the certificate, offline sets and corrections of one record of so many --items, and nothing else")
 	flag.StringVar(&f.given, "items", "", "`numbers` of items that are imported; by default 20000,200000, with --quick 500,5000; 0 for none")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
@@ -75,9 +74,7 @@ func run(ctx context.Context, f *flags, dir string) error {
 	}
 	b := &bench{program: program, dir: dir, report: report.New("holdings")}
 	b.report.SetQuick(f.Quick)
-	if f.record {
-		err = b.records(ctx, f.sizes)
-	} else if err = b.imports(ctx, f.sizes); err == nil && f.rows > 0 {
+	if err = b.imports(ctx, f.sizes); err == nil && f.rows > 0 {
 		err = b.plan(ctx, f.rows, f.xml)
 	}
 	return errors.Join(err, b.report.Print(os.Stdout, f.JSON)) // a run that is interrupted still prints what it has measured
@@ -91,7 +88,7 @@ type bench struct {
 func (b *bench) imports(ctx context.Context, sizes []int) error {
 	var first []figure
 	for i, size := range sizes {
-		source, err := writeSource(b.dir, size, true)
+		source, err := synthetic.WriteHoldings(b.dir, size, true, 1)
 		if err != nil {
 			return err
 		}
@@ -117,9 +114,9 @@ func (b *bench) imports(ctx context.Context, sizes []int) error {
 }
 
 func (b *bench) plan(ctx context.Context, rows int, inXML bool) error {
-	source, err := writeSource(b.dir, rows, false)
+	source, err := synthetic.WriteHoldings(b.dir, rows, false, 1)
 	if err == nil && inXML {
-		err = source.convertToXML()
+		err = convertToXML(&source)
 	}
 	if err != nil {
 		return err

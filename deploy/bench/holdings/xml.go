@@ -7,19 +7,21 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"dengbei/deploy/internal/synthetic"
 )
 
 // convertToXML replaces the catalogue by a 文件目录.XML with the same rows. Their values need no escapes.
-func (s *source) convertToXML() error {
-	table, err := os.ReadFile(s.catalogue)
+func convertToXML(s *synthetic.Holdings) error {
+	table, err := os.ReadFile(s.Catalogue)
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(s.catalogue); err != nil {
+	if err := os.Remove(s.Catalogue); err != nil {
 		return err
 	}
-	s.catalogue = filepath.Join(s.folder, "文件目录.XML")
-	file, err := os.Create(s.catalogue)
+	s.Catalogue = filepath.Join(s.Folder, "文件目录.XML")
+	file, err := os.Create(s.Catalogue)
 	if err != nil {
 		return err
 	}

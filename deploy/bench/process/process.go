@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Cost is what a process needed from its start to its end.
@@ -90,22 +92,14 @@ func (l *limited) lastLine() string {
 
 // CPU is what running processes have used of the processors so far, for user and system.
 func CPU(pids ...int) (time.Duration, error) {
-	const tick = 10 * time.Millisecond // of Linux, for every program
 	var sum time.Duration
 	for _, pid := range pids {
-		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			return 0, err
+		clock := ^int32(pid)<<3 | 2 // as clock_getcpuclockid(3) makes it; /proc counts only in steps of 10 ms
+		var used unix.Timespec
+		if err := unix.ClockGettime(clock, &used); err != nil {
+			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 		}
-		// The name, in brackets, may hold blanks.
-		fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-		for _, f := range fields[11:13] {
-			n, err := strconv.ParseInt(f, 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("/proc/%d/stat: %w", pid, err)
-			}
-			sum += time.Duration(n) * tick
-		}
+		sum += time.Duration(used.Nano())
 	}
 	return sum, nil
 }

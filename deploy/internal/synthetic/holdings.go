@@ -1,4 +1,4 @@
-package main
+package synthetic
 
 import (
 	"bufio"
@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// source is generated holdings: FONDS/YEAR/CODE/001.txt, and one catalogue.
-type source struct {
-	folder, catalogue string
-	items             int
+// Holdings are generated: FONDS/YEAR/CODE/001.txt, and one catalogue.
+type Holdings struct {
+	Folder, Catalogue string
+	Items             int
 }
 
 const (
@@ -33,25 +33,25 @@ func text(random *rand.Rand, n int) string {
 	return b.String()
 }
 
-// writeSource writes holdings below dir. Unless distinct is set, most files are hard links, which serve a plan as well and take no space.
-func writeSource(dir string, items int, distinct bool) (s source, err error) {
-	if s.folder, err = os.MkdirTemp(dir, "source-"); err != nil {
+// WriteHoldings writes holdings below dir. Unless distinct is set, most files are hard links, which serve a plan as well and take no space.
+func WriteHoldings(dir string, items int, distinct bool, seed uint64) (s Holdings, err error) {
+	if s.Folder, err = os.MkdirTemp(dir, "source-"); err != nil {
 		return s, err
 	}
-	s.catalogue, s.items = filepath.Join(s.folder, "目录.csv"), items
-	file, err := os.Create(s.catalogue)
+	s.Catalogue, s.Items = filepath.Join(s.Folder, "目录.csv"), items
+	file, err := os.Create(s.Catalogue)
 	if err != nil {
 		return s, err
 	}
 	w := bufio.NewWriter(file)
 	defer func() { err = errors.Join(err, w.Flush(), file.Close()) }()
 	fmt.Fprintln(w, "档号,题名,责任者,文号,日期,年度,保管期限,密级,备注")
-	random, linked := rand.New(rand.NewPCG(1, uint64(items))), ""
+	random, linked := rand.New(rand.NewPCG(seed, uint64(items))), ""
 	for i := range items {
 		fonds, year, number := fmt.Sprintf("J%03d", i/fondsItems+1), 1990+i%years, i%fondsItems/years+1
 		code := fmt.Sprintf("%s-WS·%d-Y-%04d", fonds, year, number)
 		fmt.Fprintf(w, "%s,%s,示例县人民政府,示政发〔%d〕%d号,%d0305,%d,永久,公开,\n", code, text(random, 7), year, number, year, year)
-		name := filepath.Join(s.folder, fonds, strconv.Itoa(year), code, "001.txt")
+		name := filepath.Join(s.Folder, fonds, strconv.Itoa(year), code, "001.txt")
 		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 			return s, err
 		}
