@@ -143,13 +143,14 @@ func pdfConfiguration() *model.Configuration {
 }
 
 // readPDF returns an error for a panic too. The library takes objects in map order, so a file with two faults may give either.
-func readPDF(ctx context.Context, f File, conf *model.Configuration) (_ *model.Context, err error) {
+// heldBytes is how much of the file it is expected to load.
+func readPDF(ctx context.Context, f File, heldBytes int64, conf *model.Configuration) (_ *model.Context, err error) {
 	defer func() {
 		if recover() != nil {
 			err = errors.New("the PDF reader has stopped")
 		}
 	}()
-	return pdfcpu.Read(ctx, &guarded{in: io.NewSectionReader(&patient{f.Content, ctx}, 0, f.Size), left: 1<<20 + 8*f.Size}, conf)
+	return pdfcpu.Read(ctx, &guarded{in: io.NewSectionReader(&patient{f.Content, ctx}, 0, f.Size), left: 1<<20 + 8*heldBytes}, conf)
 }
 
 // unreadPDF is for a damaged PDF, whose signatures must not go unmentioned.

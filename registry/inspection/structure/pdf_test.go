@@ -2,6 +2,7 @@ package structure
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -103,6 +104,22 @@ func TestALargePDFIsReadWithoutHoldingItsPictures(t *testing.T) {
 		if found := LetteringOf(t.Context(), f, 1, 1, 1<<20); found.Unparsed || found.Lacks(1) != tt.lacks {
 			t.Errorf("%s: LetteringOf within 1 MiB = %+v; want something lacking: %t", name, found, tt.lacks)
 		}
+	}
+}
+
+// The head of a picture in a comment claims the streams that follow it, which the library then loads all the same.
+func TestAFalsePictureDoesNotLiftTheBoundOnMemory(t *testing.T) {
+	fillers := slices.Repeat([]string{stream("", strings.Repeat("x", 1<<20))}, 33)
+	const claim = "null\n%% 99 0 obj<</Subtype/Image/Length %08d>>stream\n                    "
+	with := func(length int) []byte {
+		return pdf("", slices.Concat([]string{catalogue, pages, page, fmt.Sprintf(claim, length)}, fillers)...)
+	}
+	draft := with(0)
+	content := with(bytes.LastIndex(draft, []byte("endstream")) - bytes.Index(draft, []byte("stream\n")) - len("stream\n"))
+
+	f := File{Content: bytes.NewReader(content), Size: int64(len(content))}
+	if found := LetteringOf(t.Context(), f, 1, 1, 2<<20); !found.Unparsed {
+		t.Errorf("LetteringOf within 2 MiB = %+v; want the file left unparsed", found)
 	}
 }
 

@@ -39,6 +39,9 @@ func thin(ctx context.Context, f File) *thinPDF {
 	}
 
 	for s := range streamsOf(ctx, f) {
+		if len(t.pictures) == maxPDFObjects { // the library takes no more either
+			break
+		}
 		entries := lengthEntry.FindAllIndex(s.dictionary, 2)
 		if isPicture := s.dict["Subtype"] == types.Name("Image"); !isPicture || len(entries) != 1 || s.sizeBytes < int64(len(endOfObject)) {
 			continue
@@ -70,7 +73,7 @@ func (t *thinPDF) ReadAt(b []byte, at int64) (int, error) {
 func (t *thinPDF) parse(ctx context.Context, maxBytes int64) (*model.Context, error) {
 	conf := pdfConfiguration()
 	conf.Limits.MaxStreamBytes = maxBytes
-	return readPDF(ctx, File{Content: t, Size: t.original.Size}, conf)
+	return readPDF(ctx, File{Content: t, Size: t.original.Size}, t.sizeBytes, conf)
 }
 
 // fill returns a stream of the parsed document with its data. t may be nil.
