@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pdfcpu/pdfcpu/pkg/api"
+
 	"dengbei/registry/inspection/structure/structuretest"
 )
 
@@ -105,6 +107,23 @@ func TestALargePDFIsReadWithoutHoldingItsPictures(t *testing.T) {
 			t.Errorf("%s: LetteringOf within 1 MiB = %+v; want something lacking: %t", name, found, tt.lacks)
 		}
 	}
+}
+
+func TestALargePDFWithOnlyAnOwnersPasswordOpens(t *testing.T) {
+	picture := stream("/Subtype/Image/Width 1024/Height 1024/ColorSpace/DeviceGray/BitsPerComponent 8", strings.Repeat("x", 1<<20))
+	objects, names := []string{catalogue, pages, ""}, ""
+	for i := range 33 {
+		objects, names = append(objects, picture), names+fmt.Sprintf("/I%d %d 0 R", i, len(objects)+1)
+	}
+	objects[2] = "<</Type/Page/Parent 2 0 R/MediaBox[0 0 9 9]/Resources<</XObject<<" + names + ">>>>>>"
+
+	conf := pdfConfiguration()
+	conf.OwnerPW, conf.EncryptUsingAES, conf.EncryptKeyLength, conf.OptimizeBeforeWriting = "owner", true, 256, false
+	var locked bytes.Buffer
+	if err := api.Encrypt(t.Context(), bytes.NewReader(pdf("", objects...)), &locked, conf); err != nil || locked.Len() <= maxPDFBytes {
+		t.Fatalf("encrypted to %d bytes, %v", locked.Len(), err)
+	}
+	verdicts{"large": {locked.Bytes(), "encrypted_openable content_undecoded"}}.check(t)
 }
 
 // The head of a picture in a comment claims the streams that follow it, which the library then loads all the same.
