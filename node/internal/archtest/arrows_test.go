@@ -120,10 +120,11 @@ func arrows() map[string][]string {
 
 		"node/consensus/logstore": {"node/durable"},
 
-		"node/status/alarm":           {"node/durable", "registry/papers/page"},
-		"node/config":                 {"registry/text/typed", "node/status/alarm", "node/status/message", "node/internal/host/datadisk", "registry/text/locale", "registry/papers/page"}, // rules name their words
-		"node/internal/host/notify":   {"node/status/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/papers/page", "registry/text/typed"},
-		"node/internal/admin/metrics": {"node/officer/access", "node/status/alarm", "node/nodepb", "node/rpc", "node/version"},
+		"node/status/alarm":             {"node/durable", "registry/papers/page"},
+		"node/config":                   {"registry/text/typed", "node/status/alarm", "node/status/message", "node/internal/host/datadisk", "registry/text/locale", "registry/papers/page"}, // rules name their words
+		"node/internal/host/notify":     {"node/status/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/papers/page", "registry/text/typed"},
+		"node/internal/admin/metrics":   {"node/officer/access", "node/status/alarm", "node/nodepb", "node/rpc", "node/version"},
+		"node/internal/admin/profiling": {"node/nodepb", "node/rpc"},
 		"node/client/doctor": {"node/status/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/version", "registry",
 			"node/internal/render"},
 		"node/internal/host/tracing": {"node/config", "node/version"},
@@ -254,7 +255,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/papers/reconciliation", "registry/timestamp", "registry/tlog"},
 
 		// Outside the product: they start it, measure it or check its files, and nothing imports them.
-		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "deploy/internal/netns", "deploy/internal/startup", "deploy/internal/synthetic", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
+		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "deploy/internal/netns", "deploy/internal/startup", "deploy/internal/synthetic", "deploy/internal/visitor", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"docs/...":   {},
 	}
 	for name, allowed := range nodeArrows() {
