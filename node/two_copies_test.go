@@ -70,11 +70,20 @@ func TestOfTwoCopiesThatStartTogetherOneAtMostWorks(t *testing.T) {
 
 	partner.start()
 	await(t, "the stop of a copy", func() bool { return first.node().isStopped() || second.node().isStopped() })
-	stopped, rec := first, one
-	if !first.node().isStopped() {
-		stopped, rec = second, other
+
+	// The partner may witness one copy's number, and that copy may stop all the same. Then the other has to stop too.
+	isFirstCertified, isSecondCertified := first.certificate(one) == nil, second.certificate(other) == nil
+	switch {
+	case isFirstCertified && isSecondCertified:
+		t.Error("both copies have certified the number")
+	case isFirstCertified:
+		await(t, "the stop of the second copy", second.node().isStopped)
+	case isSecondCertified:
+		await(t, "the stop of the first copy", first.node().isStopped)
 	}
-	if stopped.givesOut() == nil || stopped.certificate(rec) == nil {
-		t.Error("the stopped copy gives out records, or has certified its number")
+	for _, c := range []*liveCentre{first, second} {
+		if c.node().isStopped() && c.givesOut() == nil {
+			t.Error("a stopped copy gives out records")
+		}
 	}
 }
