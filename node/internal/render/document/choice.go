@@ -19,9 +19,10 @@ const (
 )
 
 var (
-	optionRow  = regexp.MustCompile(`(?:^|\P{Han}|密级|等级|程度|涉密)\p{Han}?` + strayMarks + anyOption + `(?:` + misreadBox + anyOption + `)+`)
-	level      = regexp.MustCompile(levelOption)
-	emptyLevel = regexp.MustCompile(emptyBox + levelOption)
+	optionRow   = regexp.MustCompile(`(?:^|\P{Han}|密级|等级|程度|涉密)\p{Han}?` + strayMarks + anyOption + `(?:` + misreadBox + anyOption + `)+`)
+	level       = regexp.MustCompile(levelOption)
+	emptyLevel  = regexp.MustCompile(emptyBox + levelOption)
+	chosenLevel = regexp.MustCompile(`(?m)^☑` + levelOption + `$`) // as dengbei-ocr reports it; that is a mark
 )
 
 // offersLevels reports a row of options with a secrecy level, other than one beside an empty box.
@@ -29,8 +30,9 @@ func offersLevels(text string) bool {
 	return strings.Contains(text, "密") && slices.ContainsFunc(optionRow.FindAllString(emptyLevel.ReplaceAllString(text, "。"), -1), level.MatchString)
 }
 
-// hasOpenChoice reports a page that offers levels, of which OCR has not seen that none is chosen.
+// hasOpenChoice reports a page that offers levels, for which OCR has seen neither that one is chosen nor that none is.
 func (a account) hasOpenChoice(read ...string) bool {
 	text := strings.Join(read, "\n")
-	return offersLevels(text) || a.choice && !strings.Contains(text, emptyBox)
+	isOffered := offersLevels(text) || a.choice && !strings.Contains(text, emptyBox)
+	return isOffered && !chosenLevel.MatchString(text)
 }
